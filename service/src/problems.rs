@@ -1,8 +1,8 @@
 //! Problems: who owns and sees them, and how they are listed, created, changed and deleted.
 //!
 //! **Invariants**: an uploaded problem is visible only by a decision: its visibility, or a contest
-//! that shows it to its teams. A problem that the caller may not see is reported as not found. A change
-//! that is refused leaves the previous version in use.
+//! that shows it to its teams. A problem that the caller may not see is reported as not found. A
+//! change that is refused leaves the previous version in use.
 
 mod availability;
 mod bundles;

@@ -49,8 +49,8 @@ impl Importer {
         }
     }
 
-    /// Builds and finishes the package in `root`, and passes it through the gate. The report has the
-    /// warnings of the conversion too.
+    /// Builds and finishes the package in `root`, and passes it through the gate. The report has
+    /// the warnings of the conversion too.
     pub(super) async fn complete(
         &self,
         env: &JudgeEnvironment,

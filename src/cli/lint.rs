@@ -1,5 +1,5 @@
-//! `gavel lint`: gives the gate's answer for a problem, as an upload would get it. For a package, it
-//! also lists the harmless deviations from its format.
+//! `gavel lint`: gives the gate's answer for a problem, as an upload would get it. For a package,
+//! it also lists the harmless deviations from its format.
 
 mod trial;
 

@@ -32,7 +32,7 @@ pub enum Migration {
     UpcomingContests,
     /// Records a visibility for the operator's uploads that have none.
     UploadVisibilities,
-    /// Repeats that for version 4 of the rules, in which a derived full score counts.
+    /// Repeats `UpcomingContests` for version 4 of the rules, in which a derived full score counts.
     DerivedFullScores,
     /// Notes that the database's files may hold the text of earlier erasures.
     ErasedText,

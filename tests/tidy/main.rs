@@ -208,7 +208,13 @@ fn project_specific_jargon_is_not_used() {
     let vague = ["keeper", "stub", "lane", "undertaker"];
     no_line("the field's words", |source, line| {
         // In tasks of CMS and TPS, a stub is a file of that name.
-        let mut importers = ["formats/src/cms", "formats/src/tps", "formats/src/olympiad"].iter();
+        let mut importers = [
+            "formats/src/cms",
+            "formats/src/tps",
+            "formats/src/olympiad",
+            "formats/src/leftovers.rs",
+        ]
+        .iter();
         let has_stubs = importers.any(|path| source.path.contains(path));
         let words = line.split(|letter: char| !letter.is_alphabetic());
         let mut words = words.filter(|word| !(has_stubs && word.starts_with("stub")));

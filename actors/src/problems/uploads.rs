@@ -42,8 +42,8 @@ pub struct StagedPackage {
 }
 
 impl StagedPackage {
-    /// Reads the package in the directory `id` of `incoming`, and passes it through the gate without
-    /// a waiver. Blocks: reads every byte.
+    /// Reads the package in the directory `id` of `incoming`, and passes it through the gate
+    /// without a waiver. Blocks: reads every byte.
     ///
     /// # Errors
     /// [`UploadError`].

@@ -80,8 +80,8 @@ pub struct ProblemBody {
     pub groups: Option<Vec<Group>>,
     /// All testcases. Samples are judged first, and the others in this order within their groups.
     pub testcases: Option<Vec<TestcaseBody>>,
-    /// `false` keeps the bytes of these `testcases`. By default, CRLF and CR become LF, and a missing
-    /// last line break is added.
+    /// `false` keeps the bytes of these `testcases`. By default, CRLF and CR become LF, and a
+    /// missing last line break is added.
     pub fix_line_endings: Option<bool>,
     /// Reference solutions, which verifying the problem judges.
     pub solutions: Option<Vec<Solution>>,

@@ -331,8 +331,8 @@ impl Service {
         Ok((warnings, origin))
     }
 
-    /// Completes the folder of tests in `root` with the other parts of the `current` version, by way
-    /// of the new directory `copy`. Returns a warning. Blocks.
+    /// Completes the folder of tests in `root` with the other parts of the `current` version, by
+    /// way of the new directory `copy`. Returns a warning. Blocks.
     fn keep_other_parts(
         &self,
         current: &ProblemPackage,

@@ -48,8 +48,8 @@ impl<'a> Declarations<'a> {
         self.has_validator() || self.validation() == "default"
     }
 
-    /// Returns whether an unused YAML file has a key that could change a verdict. A file that cannot
-    /// be parsed may have one.
+    /// Returns whether an unused YAML file has a key that could change a verdict. A file that
+    /// cannot be parsed may have one.
     pub(super) fn has_rules(&self, file: &UnusedFile, content: MapContent) -> bool {
         let found = self.find_file(&file.path).ok().flatten();
         let text = found.and_then(|it| self.tree.text(&it).ok());
