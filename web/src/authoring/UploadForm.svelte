@@ -88,6 +88,7 @@
           visibility: isNew ? visibility : undefined,
           passFail,
           ignoreLeftovers,
+          waive: undefined,
         };
     const request = api.POST("/api/v1/problems", {
       params: { query, header: RESPOND_ASYNC },
