@@ -24,6 +24,10 @@ pub(crate) fn package(
         let group = if index == 0 { "sample" } else { "secret" };
         package.testcase(&format!("{group}/{index}"), arguments, expected);
     }
+    if testcases.len() == 1 {
+        // The gate takes an empty directory for lost testcases.
+        fs::remove_dir(root.join("data/secret")).unwrap();
+    }
     root
 }
 

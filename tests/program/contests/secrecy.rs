@@ -93,6 +93,7 @@ GET /api/v1/contests/{id}/problems/{problem}/run-times
 POST /api/v1/contest-imports
 POST /api/v1/contests/{id}/import-teams
 GET /api/v1/contests/{id}/check
+GET /api/v1/contests/{id}/readers
 POST /api/v1/contests/{id}/past-submissions ?at=2001-01-01T00:00Z
 POST /api/v1/contests/{id}/import-columns
 GET /api/v1/contests/{id}/teams/{team}/members

@@ -147,10 +147,10 @@ fn evidence_uses_the_version_that_was_judged_and_says_when_it_is_gone() {
     let start = json!("old ".repeat(16 << 10));
     assert_eq!(
         long["input"],
-        json!({"text": start, "bytes": 80_000, "truncated": true})
+        json!({"text": start, "bytes": 80_001, "truncated": true})
     );
     assert_eq!(long["output"], json!({"text": start, "truncated": true}));
-    assert_eq!(testcase("2/input").text.len(), 80_000);
+    assert_eq!(testcase("2/input").text.len(), 80_001);
 
     let version = long["package"].as_str().unwrap();
     let deleted = owner.send(
@@ -225,7 +225,8 @@ fn a_narrow_miss_is_measured_twice_and_the_machine_is_calibrated() {
     let site = Site::open(&["judging.repeat_margin=0.5"]).closed();
     let user = site.who("user add b/ada");
     let operator = site.who("key add --role operator");
-    let problem = json!({"id": "tight", "name": "Tight", "timeLimitMs": 400, "testcases": [{"input": "", "output": ""}]});
+    let problem = json!({"id": "tight", "name": "Tight", "visibility": "public", "timeLimitMs": 400,
+        "testcases": [{"input": "", "output": ""}]});
     assert_eq!(
         operator
             .send(site.url(), "POST /api/v1/problems", &problem)

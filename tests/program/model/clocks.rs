@@ -99,8 +99,8 @@ impl Model {
 
 impl Game {
     fn new(world: World, has_window: bool) -> Self {
-        let problem =
-            json!({"id": "p", "timeLimitMs": 1000, "testcases": [{"input": "", "output": "1"}]});
+        let problem = json!({"id": "p", "visibility": "tenant", "timeLimitMs": 1000,
+            "testcases": [{"input": "", "output": "1"}]});
         world
             .store(
                 "create problem",

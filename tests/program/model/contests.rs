@@ -70,6 +70,7 @@ impl World {
         let listings = original
             .listings
             .iter()
+            .filter(|it| !self.state.problems[it.problem].is_deleted)
             .map(|it| self.listing(who, it.problem))
             .collect();
         self.add_contest(Contest {

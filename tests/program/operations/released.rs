@@ -169,6 +169,10 @@ fn read_noted(dir: &Path) -> Value {
             Value::Array(items) => items.iter_mut().for_each(update),
             Value::Object(fields) => {
                 fields.remove("next");
+                if fields.get("startTime").and_then(Value::as_str) > Some("2099") {
+                    // A contest that has not started follows the current rules.
+                    fields.remove("scoringVersion");
+                }
                 if fields.contains_key("participations") {
                     fields["role"] = "user".into();
                     fields["team"] = Value::Null;

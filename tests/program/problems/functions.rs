@@ -11,7 +11,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use crate::common::functions::{identity, package};
-use crate::common::http::{post, post_bytes};
+use crate::common::http::{get, post, post_bytes};
 use crate::common::packages::zipped;
 use crate::common::server::{GAVEL, Options, Server};
 use crate::submissions::answers::{judged, judged_within};
@@ -174,8 +174,9 @@ fn a_testcase_that_breaks_the_signature_is_the_fault_of_the_package() {
     let refused = post_bytes(server.url(), path, &archive, "application/zip", &[]);
     assert_eq!(refused.status, 422, "{refused:?}");
     assert!(refused.json().to_string().contains(ERROR), "{refused:?}");
-    let done = judge(&server, "same", "python3", &python("return [sum(value)]"));
-    check(&done, "JE", "/runs/1/judgeMessage", ERROR);
+    let listed = get(server.url(), "/api/v1/problems").json();
+    assert_eq!(listed["problems"], json!([]));
+    assert!(listed["broken"].to_string().contains(ERROR), "{listed}");
 }
 
 #[test]
@@ -200,7 +201,7 @@ fn verify_judges_the_jury_solutions_and_checks_the_testcases() {
     write(&root, ".timelimit", "10");
     write(&root, "data/secret/1.in", "[]");
     let (code, text) = verify();
-    assert_eq!(code, Some(1), "{text}");
+    assert_eq!(code, Some(2), "{text}");
     let expected = "same/data/secret/1.in: argument 1 (value) is missing";
     assert!(text.contains(expected), "{text}");
 }

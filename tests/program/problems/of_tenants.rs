@@ -111,7 +111,8 @@ fn a_contest_scores_the_tenants_own_problem_under_its_name() {
         anybody.get(url, "contests/open").json()["problemIds"]["sum"],
         "a~sum"
     );
-    assert_eq!(anybody.get(url, "problems/a~sum").status, 200);
+    let reads = [&team, &anybody].map(|who| who.get(url, "problems/a~sum").status);
+    assert_eq!(reads, [200, 404]);
     let listed = anybody
         .get(url, "submissions?contest=open&problem=sum")
         .json();

@@ -79,10 +79,16 @@ fn options_supply_what_the_folder_lacks() {
         "AC",
     );
     check(
-        "verify echo.zip --solution files.py --input-file i --output-file o --compare exact \
+        "verify echo.zip --solution files.py --input-file i --output-file o --compare lines \
          --time-limit 3s",
         0,
         "accepted/files.py",
+    );
+    // A comparison of bytes keeps the CRLF of the answer.
+    check(
+        "verify echo.zip --solution files.py --input-file i --output-file o --compare exact",
+        1,
+        "got WA on secret/10",
     );
 }
 

@@ -174,10 +174,13 @@ fn thaw(fixture: &ContestFixture, admin: &Client, public: &Client) {
     thaw(403, 60);
 }
 
-/// An upcoming contest hides the package of a problem, even from those who know its id.
+/// A public contest describes a problem only to those who may read it. An upcoming contest hides it
+/// from them too.
 fn hide_a_problem(fixture: &ContestFixture, admin: &Client, public: &Client) {
-    assert_eq!(public.column("problems", "time_limit"), [1.0]);
-    fixture.create(&json!({"id": "next", "startTime": in_minutes(60)}));
+    let team = Client::new(fixture, &fixture.otters);
     assert_eq!(public.column("problems", "time_limit"), [Value::Null]);
+    assert_eq!(team.column("problems", "time_limit"), [1.0]);
+    fixture.create(&json!({"id": "next", "startTime": in_minutes(60)}));
+    assert_eq!(team.column("problems", "time_limit"), [Value::Null]);
     assert_eq!(admin.column("problems", "time_limit"), [1.0]);
 }

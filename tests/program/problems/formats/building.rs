@@ -169,7 +169,7 @@ fn tests_are_built_once_and_survive_an_interruption() {
     ];
     assert_eq!(inputs, expected);
     assert_eq!(inodes[3..], early);
-    assert_eq!(problem.built("ans").0, ["#", "3", "[", "o", "t"]);
+    assert_eq!(problem.built("ans").0, ["#\n", "3\n", "[\n", "o\n", "t\n"]);
 
     fs::write(problem.root.join("sol.c"), "int main() {}\n").unwrap();
     problem.verify(&[], 0, r#""testcases":5"#);

@@ -82,7 +82,7 @@ fn checkers_follow_their_type_and_scores_are_rounded_down() {
 #[test]
 fn comparisons_differ_in_white_space() {
     check_with("checker_type: strict", "spaces.py", 25.0);
-    check_with("checker: ignored.cc", "spaces.py", 50.0);
+    check_with("checker_type: default", "spaces.py", 50.0);
     check_with("checker_type: testlib\nchecker: ncmp", "spaces.py", 75.0);
 }
 

@@ -38,7 +38,7 @@ fn every_import_gives_the_same_report() {
         "memoryLimitsBytes": [64 << 20], "comparisons": ["hydro"], "joinedFolders": [],
         "unused": [{"path": "spj.py", "looksLike": "checker"},
             {"path": "config.yml", "key": "typo"}],
-        "unusedCount": 2, "missingTools": [],
+        "unusedCount": 2, "normalisedCount": 0, "missingTools": [],
     });
     let half_right = root.join("spj.py");
     for (command, argument, codes, place) in [
