@@ -118,7 +118,7 @@ test("a refused edit keeps the input, and a conflict loses neither change", asyn
   await field(page, "Comparison").selectOption("checker");
   await field(page, "Checker language").selectOption("python3");
   await field(page, "Checker source").fill(
-    'import sys\nis_right = open(sys.argv[2]).read() == open(sys.argv[3]).read()\n' +
+    "import sys\nis_right = open(sys.argv[2]).read() == open(sys.argv[3]).read()\n" +
       'print("ok" if is_right else "wrong answer", file=sys.stderr)\nsys.exit(not is_right)',
   );
   page.removeAllListeners("dialog");

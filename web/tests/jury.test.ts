@@ -292,7 +292,10 @@ test("waiting submissions and judge errors are on top, and a rejudging is paused
   test.slow();
   // With one slot, the rejudging lasts long enough to be paused.
   server.settings.push("pools.container.max_concurrent=1");
-  await startWithSum(server, { checker: { language: "python3", convention: "kattis", source: "exit(1)" }, waive: ["output_validator"] });
+  await startWithSum(server, {
+    checker: { language: "python3", convention: "kattis", source: "exit(1)" },
+    waive: ["output_validator"],
+  });
   await open(page, server, "/jury/decisions", "judge");
   await submitAll(server, ["newts", SUM]);
   await button(page, "Pause judging…").click();

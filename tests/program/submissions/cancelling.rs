@@ -24,7 +24,7 @@ const ADDS: &str = "read -r a b; echo $((a + b)) #";
 fn start(dir: &std::path::Path, judging: bool) -> Server {
     let problems = dir.join("problems");
     packages::sum(&problems);
-    Package::new(&problems, "slow", 256).testcase("sample/1", "1", "1");
+    Package::new(&problems, "slow", 256).testcase("secret/1", "1", "1");
     std::fs::write(problems.join("slow/.timelimit"), "60").unwrap();
     packages::contest(&dir.join("contests"));
     let options = Options {

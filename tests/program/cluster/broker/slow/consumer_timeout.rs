@@ -20,7 +20,7 @@ fn a_job_that_outlasts_the_consumer_timeout_gets_one_verdict() {
     for number in 1..=15 {
         vigil.testcase(&format!("secret/{number:02}"), "1\n", "1\n");
     }
-    vigil.testcase("sample/1", "1\n", "1\n");
+    vigil.testcase("secret/1", "1\n", "1\n");
     std::fs::write(fixture.dir.join("problems/vigil/.timelimit"), "20\n").unwrap();
     let gateway = fixture.gateway("g1");
     let host = fixture.judgehost("j1");
