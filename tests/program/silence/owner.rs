@@ -128,7 +128,8 @@ impl Owner {
         let penalty =
             json!({"type": "penalty", "contest": id, "team": team, "minutes": 5, "reason": reason});
         let decision = self.post("decisions", &penalty);
-        inventory.add_target("decisions", &text(&decision["id"]), Class::Secret);
+        // Its id names the contest, and a refusal shows whether that exists.
+        inventory.add_target("decisions", &text(&decision["id"]), Class::Named);
         let rejudging = self.post("rejudgings", &json!({"contest": id}));
         inventory.add_marked_target("rejudgings", &text(&rejudging["id"]), Class::Secret);
     }
