@@ -373,7 +373,9 @@ proptest! {
             let of = which.get(&game.results).amendments.len().to_string();
             next.with(Correction::Decide(which, Decision::Undo { of }))
         } else {
-            let totals = |it: &Row| (it.team_id.clone(), it.score, it.num_solved, it.total_time);
+            // Rows have no score under ICPC rules, and a score of 0 under the others.
+            let score = |it: &Row| it.score.unwrap_or_default();
+            let totals = |it: &Row| (it.team_id.clone(), score(it), it.num_solved, it.total_time);
             let is_known = |new| before.iter().any(|old| totals(old) == totals(new));
             prop_assert!(is_affected || preview.iter().all(is_known));
             game
