@@ -365,8 +365,7 @@ fn package_warnings_are_shown_with_the_verdict() {
     fs::write(secret.join("a b.ans"), "4\n").unwrap();
     fs::write(secret.join("03.in"), "\u{feff}1 2\r\n").unwrap();
     fs::write(secret.join("03.ans"), "3\n").unwrap();
-    let program = "print(sum(int(n.strip('\\ufeff')) for n in input().split()))\n";
-    shop.submit("accepted/sum.py", program);
+    fs::write(shop.path().join("sum/gavel.yaml"), "waive: [data/secret]\n").unwrap();
     let ended = shop.command(&["sum"]).output().unwrap();
     let message = String::from_utf8_lossy(&ended.stderr).into_owned();
     assert_eq!(ended.status.code(), Some(0), "{message}");
@@ -375,7 +374,7 @@ fn package_warnings_are_shown_with_the_verdict() {
         "{message}"
     );
     assert!(
-        message.contains("03.in: begins with a byte-order mark"),
+        message.contains("converted to plain text: data/secret/03.in (byte-order mark"),
         "{message}"
     );
     let judged = Command::new(GAVEL)

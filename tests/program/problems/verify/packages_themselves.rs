@@ -55,7 +55,7 @@ fn unknown_keys_and_unmatched_expectations_are_reported() {
     let promises =
         "Accepted/sum.py: {permitted: [AC]}\naccepted/*: {secret/big: {permitted: [AC]}}\n";
     shop.write("submissions/submissions.yaml", promises);
-    let (_, lines, message) = shop.verify(&["sum"]);
+    let (_, lines, message) = shop.verify(&["sum", "--ignore-leftovers"]);
     let warnings = lines.last().unwrap()["margins"][0]["warnings"].to_string();
     for part in [
         "limits.timelimit",
