@@ -8,7 +8,8 @@ use crate::guides::{LANGUAGES, Site};
 /// Creates the problem and the contest that a single server has built in.
 const DEMO: &str = r#"
 gavel problem upload "$REPOSITORY/testdata/problems/hello"
-gavel contest create --id demo --name Demo --problems hello --start 2047-01-09T09:00:00Z --duration 5h
+gavel contest create --id demo --name Demo --public true --problems hello \
+  --start 2047-01-09T09:00:00Z --duration 5h
 curl -sS --fail-with-body -H 'Content-Type: application/json' \
   -d '{"id": "otters", "name": "Overflowing Otters"}' "$GAVEL_URL/api/v1/contests/demo/teams"
 gavel contest start demo
