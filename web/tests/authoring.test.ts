@@ -169,6 +169,8 @@ test("archives and JSON files are uploaded, found in the list, and deleted", asy
   await link(page, "Preview").click();
   await expect(page.getByText("Input file sum.in")).toBeVisible();
   await link(page, "Versions").click();
+  server.write("plain/2.in", "1 3\n");
+  zip("sum.zip");
   await upload("sum.zip");
   await button(page, "Upload").click();
   const rows = named(page, "Versions").locator("tbody tr");

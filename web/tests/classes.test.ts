@@ -170,7 +170,8 @@ test("two classes with equal numbers and a namesake take one test in turn", asyn
   await teacher.getByLabel("These are the same people").check();
   await button(teacher, "Import").click();
   await expect(named(teacher, "Report")).toContainText(/Imported.*3 accounts: 3 kept/s);
-  await checkResults(classB, "7b");
+  const corrected = classB.map((one) => ({ ...one, name: one.name.replace("Ben ", "Benno ") }));
+  await checkResults(corrected, "7b");
   await teacher.goto(server.url + first);
   await checkResults(classA, "7a");
 

@@ -35,15 +35,15 @@ test("an operator sees a cluster, and drains, resumes and removes members", asyn
   });
   await page.goto(`${server.url}/system`);
   await expect(named(page, "Needs attention")).toContainText("gateway g2: it is absent");
-  await expect(page.getByRole("row", { name: "g1" })).toContainText("12 ms");
+  await expect(page.getByRole("row", { name: "g1 gateway" })).toContainText("12 ms");
   await page.getByText("2 languages", { exact: true }).click();
   await expect(page.getByText("c, python3")).toBeVisible();
   await button(page, "Drain judgehost j1").click();
-  await expect(page.getByRole("row", { name: "j1" })).toContainText("drained");
+  await expect(page.getByRole("row", { name: "j1 judgehost" })).toContainText("drained");
   expect(questions).toEqual(["No other judgehost is ready. Submissions will wait. Drain j1?"]);
   await look(page, "cluster");
   await button(page, "Resume judgehost j1").click();
-  await expect(page.getByRole("row", { name: "j1" })).toContainText("ready");
+  await expect(page.getByRole("row", { name: "j1 judgehost" })).toContainText("ready");
   await button(page, "Remove gateway g2").click();
   await expect(page.getByRole("alert")).toContainText("not part of a cluster");
 });

@@ -121,6 +121,7 @@ impl Round {
             |it: usize| json!({"id": team_id(it), "organization": format!("School {}", it % 500)});
         let contest = json!({
             "id": "round", "name": "Round", "startTime": "2099-01-01T00:00:00Z", "duration": "5h",
+            "public": true,
             "problems": Vec::from_iter(ids.iter().map(|id| json!({"id": id}))),
             "teams": Vec::from_iter((0..size.teams + size.probes).map(team)),
         });
