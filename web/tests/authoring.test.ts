@@ -169,6 +169,9 @@ test("archives and JSON files are uploaded, found in the list, and deleted", asy
   await link(page, "Preview").click();
   await expect(page.getByText("Input file sum.in")).toBeVisible();
   await link(page, "Versions").click();
+  await upload("sum.zip");
+  await button(page, "Upload").click();
+  await expect(page.getByText("Nothing changed")).toBeVisible();
   server.write("plain/2.in", "1 3\n");
   zip("sum.zip");
   await upload("sum.zip");
