@@ -40,7 +40,7 @@ test("typed testcases become text files, and stored ones keep their bytes", asyn
   await expect(button(page, "Open secret/0001")).toBeVisible();
   expect(await stored(2)).toMatchObject({ input: "0\n", output: "" });
 
-  await server.ask("/api/v1/problems/sum/testcases/2", { input: "a\r\nb" }, "PATCH");
+  await server.ask("/api/v1/problems/sum/testcases/2", { input: "a\r\nb", fixLineEndings: false }, "PATCH");
   await page.goto(`${server.url}/problems/sum?edit=settings`);
   await button(page, "Edit all testcases").click();
   await field(page, "Expected output", "Testcase 2").fill("7");

@@ -12,7 +12,8 @@ async function expectError(control: Locator, text: string | RegExp) {
 
 test("the signature, groups, checker and solutions of a problem are edited", async ({ page, server }) => {
   await server.start();
-  const checker = { language: "python3", source: "print('ok')" };
+  const source = "import sys\nassert open(sys.argv[2]).read().split() == open(sys.argv[3]).read().split()\nprint('ok')";
+  const checker = { language: "python3", source };
   await server.ask("/api/v1/problems", { ...TWO_SUM, checker, solutions: [{ language: "python3", source: "pass" }] });
   const save = () => button(page, "Save settings").click();
   async function expectSaved(definition: Record<string, unknown>) {

@@ -45,9 +45,11 @@ pub struct Editor<'a> {
     /// The size of the largest answer that was written.
     pub(super) largest_answer: u64,
     /// The default of each testcase's `fixLineEndings`.
-    pub(super) fixes_line_endings: bool,
+    pub(super) fixes_line_endings: Option<bool>,
     /// The test data that is not normalised. The list is written last.
     pub(super) kept_bytes: BTreeSet<String>,
+    /// The contents of those files, while all testcases are replaced.
+    pub(super) kept_texts: BTreeSet<String>,
 }
 
 impl<'a> Editor<'a> {
@@ -75,7 +77,8 @@ impl<'a> Editor<'a> {
             metadata: Map::from_iter([("problem_format_version".into(), "2025-09".into())]),
             is_legacy: false,
             largest_answer: 0,
-            fixes_line_endings: true,
+            fixes_line_endings: None,
+            kept_texts: BTreeSet::new(),
             kept_bytes: BTreeSet::new(),
         };
         editor.set_fields(&body, None)?;
@@ -166,7 +169,8 @@ impl<'a> Editor<'a> {
             metadata: read_yaml(&root.join(METADATA))?,
             is_legacy,
             largest_answer: 0,
-            fixes_line_endings: true,
+            fixes_line_endings: None,
+            kept_texts: BTreeSet::new(),
             kept_bytes: super::kept_bytes::read(root)?,
         })
     }

@@ -59,8 +59,9 @@ impl Editor<'_> {
                 format!("there must be 1 to {MAX_TESTCASES}"),
             ));
         }
+        self.remember_kept_texts(testcases);
         self.clear(body.groups.as_deref())?;
-        self.fixes_line_endings = body.fix_line_endings != Some(false);
+        self.fixes_line_endings = body.fix_line_endings;
         let groups = self.groups()?;
         let mut counts = BTreeMap::<String, usize>::new();
         for (index, testcase) in testcases.iter().enumerate() {
@@ -271,7 +272,7 @@ impl Editor<'_> {
             args.as_ref().or(body.input.as_ref()),
             expected.as_ref().or(body.output.as_ref()),
         ];
-        let fixes = body.fix_line_endings.unwrap_or(self.fixes_line_endings);
+        let fixes = body.fix_line_endings.or(self.fixes_line_endings);
         for ((name, extension), content) in names.into_iter().zip(["in", "ans"]).zip(contents) {
             let bytes = match content {
                 Some(text) => self.write_typed(&format!("{stem}.{extension}"), text, fixes)?,

@@ -49,6 +49,11 @@ fn a_testcase_keeps_its_bytes_through_the_gate_and_a_move_if_it_asks_for_that() 
     assert_eq!(inputs(&moved), ["a\rb", "2\n"]);
     assert!(!moved.needs_normalising());
 
+    let all = json!([{"input": "3", "output": "3"}, {"input": "a\rb", "output": "2"}]);
+    let sent_back = edit(&kept, &fields(json!({"testcases": all}))).unwrap();
+    assert_eq!(inputs(&sent_back), ["3\n", "a\rb"]);
+    assert!(!sent_back.needs_normalising());
+
     let retyped = replace(&moved, json!({"input": "a\rb", "output": "1"})).unwrap();
     assert_eq!(inputs(&retyped), ["a\nb\n", "2\n"]);
     assert!(!retyped.root.join("gavel.yaml").exists());
