@@ -114,7 +114,7 @@ test("the pages of a problem show its embargo and who really sees it", async ({ 
   await link(page, "New problem").click();
   await link(page, "Upload a file").click();
   await page.getByLabel("Archive").setInputFiles(join(server.dir, "soon.zip"));
-  await named(page, "Visibility").selectOption("public");
+  await named(page, "Visibility").filter({ visible: true }).selectOption("public");
   await button(page, "Upload").click();
   await expect(page.getByText("Only staff see this problem now.")).toContainText("keeps it private until 2099-01-01");
   await link(page, "Publish").click();
