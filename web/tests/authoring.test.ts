@@ -173,8 +173,8 @@ test("archives and JSON files are uploaded, found in the list, and deleted", asy
   await button(page, "Upload").click();
   await expect(page.getByText("Nothing changed")).toBeVisible();
   server.write("plain/2.in", "1 3\n");
-  zip("sum.zip");
-  await upload("sum.zip");
+  zip("changed.zip");
+  await upload("changed.zip");
   await button(page, "Upload").click();
   const rows = named(page, "Versions").locator("tbody tr");
   await expect(rows).toHaveText([/in use/, /Download/]);
