@@ -8,7 +8,7 @@ use crate::testing::{Package, World};
 /// A CMS checker. It expects the answer as its second argument and reports the submission's output
 /// as the score.
 const CMS: &str =
-    "import sys\nassert open(sys.argv[2]).read() == '1'\nprint(open(sys.argv[3]).read())\n";
+    "import sys\nassert open(sys.argv[2]).read() == '1\\n'\nprint(open(sys.argv[3]).read())\n";
 /// A testlib checker. It awards as many points as the submission printed, or accepts `ok`.
 const POINTS: &str = "import sys\nsaid = open(sys.argv[2]).read().strip()\n\
     print('ok' if said == 'ok' else 'points ' + said, file=sys.stderr)\nsys.exit(0 if said == 'ok' else 7)\n";

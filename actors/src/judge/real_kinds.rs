@@ -332,7 +332,7 @@ async fn testcase_files_appear_in_the_working_directory() {
 
 #[actix::test]
 async fn input_validators_reject_invalid_inputs() {
-    let strict = "import sys\nassert sys.argv[1:] == ['strict'], sys.argv\nn = sys.stdin.read()\nif n != '1': sys.exit('not one')\nsys.exit(42)\n";
+    let strict = "import sys\nassert sys.argv[1:] == ['strict'], sys.argv\nn = sys.stdin.read()\nif n != '1\\n': sys.exit('not one')\nsys.exit(42)\n";
     let files = [
         ("input_validators/strict.py", strict),
         ("input_validators/any.c", "int main(void) { return 42; }\n"),

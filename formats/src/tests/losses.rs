@@ -222,7 +222,8 @@ fn points_that_no_testcase_gives_are_refused() {
         testcases: [secret]}]";
     let range = |score| format!("accept_score: {score}\nrange: 0 100");
     let group = "data/secret/testdata.yaml";
-    let (short, full) = (range(30), range(100));
+    let short = range(30);
+    let full = range(100);
     for (settings, more, expected) in [
         (LEGACY, &[(group, &*short)][..], "only 30 / 100 points"),
         (LEGACY, &[(group, &*full)], ""),

@@ -40,7 +40,7 @@ fn a_backup_under_load_restores_everything_that_was_acknowledged_before() {
     let file = site.dir.path().join("backup.tar");
     let restored = site.dir.path().join("new");
     // A package that is only linked into the configured directory.
-    let linked = site.options.problems[0].join("own");
+    let linked = site.options.problems[0].join("linked");
     symlink(site.dir.path().join("u/0/own"), linked).unwrap();
     let expected = site.responses(&site.server);
     let url = site.server.url();
@@ -80,7 +80,7 @@ fn a_backup_under_load_restores_everything_that_was_acknowledged_before() {
     assert_eq!(site.revoked.role(server.url()), "unauthorized");
     assert!(
         restored
-            .join("problems/0/own")
+            .join("problems/0/linked")
             .symlink_metadata()
             .unwrap()
             .is_dir()
