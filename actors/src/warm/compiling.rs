@@ -72,8 +72,9 @@ impl WarmCompilers {
             self.is_active.send_replace(true);
             if let Some(spare) = spare {
                 let memory = memory(plan, lease).await;
-                if let Some((report, sandbox)) = count("spare", spare.compile(plan, &request).await)
-                {
+                let compiled = spare.compile(plan, &request).await;
+                count("spare", compiled.is_some());
+                if let Some((report, sandbox)) = compiled {
                     return Ok((report, sandbox, memory));
                 }
             }
@@ -89,7 +90,10 @@ impl WarmCompilers {
                 let memory = memory(plan, lease).await;
                 let mut sandbox = lease.sandbox().await?;
                 let report = preamble.compile(&mut sandbox, plan, &precompiled).await;
-                if let Some(report) = count("preamble", report) {
+                let is_used = report.as_ref().is_some_and(|it| it.retries == 0);
+                count("preamble", is_used);
+                if let Some(report) = report {
+                    count_retries(&report);
                     self.preambles.lock().used(key, Instant::now());
                     return Ok((report, Box::new(sandbox), memory));
                 }
@@ -114,7 +118,7 @@ pub(crate) async fn compile_plainly(
     let memory = memory(plan, lease).await;
     let mut sandbox = lease.sandbox().await?;
     let report = compile(&mut sandbox, plan).await?;
-    metrics::counter!("gavel_compile_retries_total").increment(report.retries.into());
+    count_retries(&report);
     Ok((report, Box::new(sandbox), memory))
 }
 
@@ -124,9 +128,12 @@ async fn memory(plan: &CompilePlan, lease: &SlotLease) -> MemoryLease {
     lease.reserve_memory(bytes).await
 }
 
-fn count<T>(technique: &'static str, attempt: Option<T>) -> Option<T> {
-    let result = attempt.as_ref().map_or("repeated", |_| "used");
+fn count_retries(report: &CompileReport) {
+    metrics::counter!("gavel_compile_retries_total").increment(report.retries.into());
+}
+
+fn count(technique: &'static str, is_used: bool) {
+    let result = if is_used { "used" } else { "repeated" };
     metrics::counter!("gavel_warm_compilations_total", "technique" => technique, "result" => result)
         .increment(1);
-    attempt
 }

@@ -112,6 +112,10 @@ impl CompileFailure {
         plan: &CompilePlan,
         message: &str,
     ) -> Result<bool, BackendError> {
+        // A compilation that is too slow would only be slower without them.
+        if matches!(self, Self::TimeLimit(_)) {
+            return Ok(false);
+        }
         if !matches!(self, Self::Rejected(_))
             || message.contains(CRASHED)
             || message.contains(prepared::INSIDE)

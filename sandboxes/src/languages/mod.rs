@@ -76,4 +76,4 @@ pub use sources::{SourceError, SourceFile, Sources};
 pub use spare::{SpareCompiler, SpareCompilerPlan, SpareCompilerRequest};
 pub use test_report::{ReportFormat, ReportRule};
 pub use toolchain::{NotInstalled, Toolchain};
-pub use warm_rules::{PreambleRule, SpareRule};
+pub use warm_rules::{PreambleProbe, PreambleRule, SpareRule};

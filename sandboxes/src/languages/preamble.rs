@@ -10,8 +10,9 @@ use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use super::compile::{CompileFailure, CompileReport, compile};
+use super::compile::{CompileReport, compile};
 use super::content_rule::Pattern;
+use super::normalize::RenamedFile;
 use super::plans::CompilePlan;
 use super::prepared::{self, PrecompileError};
 use super::remembered::hash;
@@ -37,6 +38,9 @@ pub struct Preamble {
     keys: Vec<String>,
     build: Run,
     args: Vec<String>,
+    probe_args: Vec<String>,
+    /// For each line, its place in a chain of includes and the place of that line in the source.
+    places: Vec<RenamedFile>,
 }
 
 /// The files of a precompiled preamble. Dropping this deletes them.
@@ -68,7 +72,7 @@ impl Preamble {
             .and_then(|name| language.dialect(name));
         match &lines[..] {
             [] => return None,
-            [line] if dialect.is_none() && Pattern::any(&rule.covered, line) => return None,
+            [line] if dialect.is_none() && Pattern::any(&rule.covered, &line.text) => return None,
             _ => {}
         }
         let entry = language
@@ -87,14 +91,20 @@ impl Preamble {
         let command = hash(&build.args);
         let mut key = hash([&toolchain.own_fingerprint, &sources.cache_scope, &command]);
         let keys = lines.iter().map(|line| {
-            key = hash([&key, line]);
+            key = hash([&key, &line.text]);
             key.clone()
+        });
+        let places = (1..).zip(&lines).map(|(position, line)| RenamedFile {
+            from: format!("{BOX_DIR}/{}:{}:\n", source.name, line.number),
+            to: format!("{DIRECTORY}.h:{position}:\n"),
         });
         Some(Self {
             keys: keys.collect(),
-            text: lines.join("\n") + "\n",
+            text: lines.iter().flat_map(|line| [&*line.text, "\n"]).collect(),
             build,
             args: values.fill_all(&rule.args),
+            probe_args: rule.probe_args(&lines).to_vec(),
+            places: places.collect(),
         })
     }
 
@@ -159,14 +169,16 @@ impl Preamble {
         precompiled: &PrecompiledPreamble,
     ) -> Option<CompileReport> {
         let mut plan = plan.clone();
-        plan.steps = std::mem::take(&mut plan.unprepared);
+        plan.steps.clone_from(&plan.unprepared);
         plan.steps.first_mut()?.args.extend_from_slice(&self.args);
-        plan.dialects.clear();
+        let probes = plan.dialects.iter_mut().filter_map(|it| it.probe.as_mut());
+        for step in probes.flatten() {
+            step.args.extend_from_slice(&self.probe_args);
+        }
+        plan.renamed = [&*self.places, &*plan.renamed].concat();
         plan.place.extend_from_slice(&precompiled.files);
         let report = compile(sandbox, &plan).await.ok()?;
-        // A compilation that is too slow would only be slower without the preamble.
-        let is_final = matches!(report.result, Ok(_) | Err(CompileFailure::TimeLimit(_)));
-        (is_final && !report.message.contains(DIRECTORY)).then_some(report)
+        (!report.message.contains(DIRECTORY)).then_some(report)
     }
 }
 

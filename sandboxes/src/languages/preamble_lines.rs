@@ -11,23 +11,31 @@ const MAX_LINES: usize = 128;
 /// The maximum length of one of them.
 const MAX_LINE_BYTES: usize = 256;
 
+/// A line of a preamble.
+pub(super) struct PreambleLine {
+    /// The line without comments, with uniform spacing.
+    pub(super) text: String,
+    /// The line of the source on which it ends, from 1.
+    pub(super) number: usize,
+}
+
 impl PreambleRule {
-    /// Returns the lines of the source's preamble, with uniform spacing.
-    pub(super) fn lines(&self, source: &[u8]) -> Vec<String> {
+    /// Returns the lines of the source's preamble.
+    pub(super) fn lines(&self, source: &[u8]) -> Vec<PreambleLine> {
         let text = top(source);
-        let mut rest = &*text;
-        let all = std::iter::from_fn(|| next_line(&mut rest)).filter(|line| !line.is_empty());
-        let all = all.take_while(|line| line.len() <= MAX_LINE_BYTES);
+        let all = numbered_lines(&text).filter(|(_, line)| !line.is_empty());
+        let all = all.take_while(|(_, line)| line.len() <= MAX_LINE_BYTES);
         let mut lines = Vec::new();
         let mut end = 0;
-        for line in all.take(MAX_LINES) {
+        for (number, line) in all.take(MAX_LINES) {
+            let text = compact(&line);
             let is_before_headers = end == 0;
             let matches = |patterns: &[Pattern]| Pattern::any(patterns, &line);
             if matches(&self.headers) {
-                lines.push(compact(&line));
+                lines.push(PreambleLine { text, number });
                 end = lines.len();
             } else if matches(&self.directives) || (is_before_headers && matches(&self.leading)) {
-                lines.push(compact(&line));
+                lines.push(PreambleLine { text, number });
             } else if !matches(&self.ignored) {
                 break;
             }
@@ -35,6 +43,28 @@ impl PreambleRule {
         lines.truncate(end);
         lines
     }
+
+    /// Returns the arguments that a dialect's probe gets for a source with this preamble.
+    pub(super) fn probe_args(&self, lines: &[PreambleLine]) -> &[String] {
+        let has = |pattern: &Pattern| lines.iter().any(|line| pattern.is_in(&line.text));
+        // Such a line can change what the headers contain.
+        if self.leading.iter().any(has) {
+            return &[];
+        }
+        let found = self.probes.iter().find(|probe| has(&probe.line));
+        found.map_or(&[], |probe| probe.args.as_slice())
+    }
+}
+
+/// Returns the results of [`next_line`], each with the number of the line on which it ends.
+fn numbered_lines(mut rest: &str) -> impl Iterator<Item = (usize, String)> {
+    let mut number = 0;
+    std::iter::from_fn(move || {
+        let before = rest;
+        let line = next_line(&mut rest)?;
+        number += before[..before.len() - rest.len()].matches('\n').count();
+        Some((number, line))
+    })
 }
 
 /// Takes the next complete line, with a space in place of each comment. Returns `None` if a
@@ -83,13 +113,42 @@ fn compact(line: &str) -> String {
 mod tests {
     use std::sync::LazyLock;
 
-    use crate::languages::Catalogue;
+    use crate::languages::{Catalogue, PreambleRule};
 
     static CATALOGUE: LazyLock<Catalogue> = LazyLock::new(|| Catalogue::load().unwrap());
 
+    fn rule() -> &'static PreambleRule {
+        CATALOGUE.get("cpp").unwrap().preamble.as_ref().unwrap()
+    }
+
     fn check(source: &str, expected: &[&str]) {
-        let rule = CATALOGUE.get("cpp").unwrap().preamble.as_ref().unwrap();
-        assert_eq!(rule.lines(source.as_bytes()), expected, "{source:?}");
+        let lines = rule().lines(source.as_bytes());
+        let texts = Vec::from_iter(lines.iter().map(|line| line.text.as_str()));
+        assert_eq!(texts, expected, "{source:?}");
+    }
+
+    #[test]
+    fn lines_keep_their_numbers() {
+        let source = "// a\r\n\n#include <map>\n/* b\n*/ #include <set>\n\n#include <list>\n";
+        let lines = rule().lines(source.as_bytes());
+        let numbers = Vec::from_iter(lines.iter().map(|line| line.number));
+        assert_eq!(numbers, [3, 5, 7]);
+    }
+
+    #[test]
+    fn a_probe_begins_with_the_largest_header_that_the_source_includes() {
+        for (source, header) in [
+            ("#include <map>\n#include <iostream>\n", Some("iostream")),
+            (
+                "#include <iostream>\n#include \"bits/stdc++.h\"\n",
+                Some("bits/stdc++.h"),
+            ),
+            ("#include <map>\n", None),
+            ("#define _GLIBCXX_DEBUG\n#include <iostream>\n", None),
+        ] {
+            let args = rule().probe_args(&rule().lines(source.as_bytes()));
+            assert_eq!(args.last().map(String::as_str), header, "{source}");
+        }
     }
 
     #[test]

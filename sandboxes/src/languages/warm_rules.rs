@@ -35,9 +35,23 @@ pub struct PreambleRule {
     pub covered: Vec<Pattern>,
     /// Selects the arguments of the compile command that are appended to `command`.
     pub flags: Pattern,
-    /// Reads the preamble from standard input and writes files to `{out}`.
+    /// Reads the preamble from standard input and writes files to `{out}`. Compiler messages should
+    /// then refer to its lines as those of the file `{preamble}.h`.
     pub command: Vec<String>,
     /// Appended to the compile command. `{preamble}` is the directory with those files.
+    pub args: Vec<String>,
+    /// The first of these that applies extends the probes of dialects.
+    #[serde(default)]
+    pub probes: Vec<PreambleProbe>,
+}
+
+/// Lets the probe of a dialect use a prepared header that is not the first line of its source.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct PreambleProbe {
+    /// The line of a preamble, without spaces, that includes the header.
+    pub line: Pattern,
+    /// Appended to the probe's command.
     pub args: Vec<String>,
 }
 
@@ -86,7 +100,7 @@ pub(super) fn problems(language: &Language) -> Vec<(&'static str, String)> {
     if let Some(rule) = &language.preamble
         && entry(&rule.needs).is_some()
     {
-        commands.push(("preamble.command", &rule.command, None));
+        commands.push(("preamble.command", &rule.command, Some("preamble")));
         commands.push(("preamble.args", &rule.args, Some("preamble")));
     }
     if let Some(rule) = &language.spare

@@ -47,8 +47,9 @@ fn a_preamble_changes_no_result() {
             "OK",
         ),
         ("int warns() {} int main() {}", Warm, "OK"),
-        ("#define EOF 7\nint main() {}", Repeated, "OK"),
-        ("int main() { std::vector<int> missing; }", Repeated, "CE"),
+        ("#define EOF 7\nint main() {}", Warm, "OK"),
+        ("int main() { std::vector<int> missing; }", Warm, "CE"),
+        ("int main() { printf(); std::swap(1L, 2); }", Warm, "CE"),
         (
             "int main() { int concept = 0; return concept; }",
             Repeated,
@@ -61,6 +62,11 @@ fn a_preamble_changes_no_result() {
             "{rest}"
         );
     }
+
+    let commented = format!("/* A\ncomment */\n\n{PREAMBLE}int main() {{ printf(); }}");
+    let failed = pair.check(&program("cpp", &commented), Warm);
+    let message = failed["compile"]["message"].as_str().unwrap();
+    assert!(message.contains("from main.cpp:6:\n"), "{message}");
 
     let mut shadowed = with("int main() { return MINE; }");
     shadowed["files"] = json!([{"name": "utility", "content": "#define MINE 0"}]);
@@ -99,6 +105,23 @@ int main() {
     within("the preamble is deleted", WAIT_TIMEOUT, || {
         stored(&server).is_empty() && metric(&server, "gavel_preamble_bytes") == 0
     });
+}
+
+#[test]
+fn everyday_errors_after_a_pragma_keep_their_preamble() {
+    let pair = Pair::start(only("cpp"));
+    let preamble = "#pragma GCC optimize(\"O3\")\n#include <bits/stdc++.h>\n";
+    precompile(&pair.on, "cpp", preamble);
+    for (rest, compiled, outcome) in [
+        ("int main() { return unknown; }", Warm, "CE"),
+        ("int main() { return max(0L, 0); }", Warm, "CE"),
+        ("int count; int main() { return count; }", Warm, "CE"),
+        ("int size; int main() { return size; }", Repeated, "OK"),
+    ] {
+        let source = format!("{preamble}using namespace std;\n{rest}");
+        let ran = pair.check(&program("cpp", &source), compiled);
+        assert_eq!(ran["outcome"], outcome, "{rest}");
+    }
 }
 
 #[test]
