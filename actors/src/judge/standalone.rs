@@ -114,12 +114,13 @@ pub(super) async fn judge(
     let has_failed = runs
         .iter()
         .all(|run| run.verdict == Verdict::Rte && run.evidence.output_bytes == 0);
-    if has_failed
-        && spec.checks_syntax
-        && toolchain.language().is_script()
-        && compiled().await?.is_none()
-    {
-        return Ok(Ending::CompileError);
+    if has_failed && spec.checks_syntax && toolchain.language().is_script() {
+        let checked = compiled().await?;
+        // The check's sandbox has replaced what the run left for the next one.
+        lease.keep(None, running.announcement());
+        if checked.is_none() {
+            return Ok(Ending::CompileError);
+        }
     }
     Ok(Ending::Ran(runs))
 }

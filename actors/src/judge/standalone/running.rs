@@ -130,7 +130,7 @@ impl Running<'_> {
 
     /// Returns the run that starts a spare interpreter for programs like this one, and its key. It
     /// has nothing of the program but the name of its main file.
-    fn announcement(&self) -> Option<(ContentHash, Run)> {
+    pub(super) fn announcement(&self) -> Option<(ContentHash, Run)> {
         let mut run = self.program.may_fork().then(|| self.run(None))?;
         run.options.is_announcement = true;
         let settings = (&run.args, &run.env, &run.limits, run.options.joins_errors);
