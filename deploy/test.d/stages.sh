@@ -1,6 +1,6 @@
 # The stages. A `check_STAGE` counts as one test; the tests of a `tests_STAGE` count one by one.
 # modules.txt says which Rust tests a stage has. Sourced by deploy/test.
-# shellcheck shell=bash disable=SC2154 # deploy/test sets $cache, $logs, $gavel, $seeds and $faults
+# shellcheck shell=bash disable=SC2154 # deploy/test sets $top, $cache, $logs, $gavel, $seeds and $faults
 
 check_format() { cargo fmt --all --check; }
 
@@ -459,17 +459,41 @@ tests_cgroup-v2() {
         --skip large_files --skip slow_ --skip floods --skip megabytes --skip left_sockets'
 }
 
+# in_vm_with_python [OPTION]... -- COMMAND...: runs a command as an ordinary user.
+in_vm_with_python() {
+  local library
+  library=$(/usr/bin/python3 -c 'import os; print(os.path.dirname(os.__file__))')
+  deploy/vm/run --user --file /usr/bin/python3:/usr/bin/python3 --file "$library:$library" --env HOME=/tmp --env TERM=dumb "$@"
+}
+
+# Python's idioms and hostile programs with and without a spare interpreter, as an ordinary user.
+# --full repeats them without subordinate users.
+tests_spares-without-root() {
+  local tests
+  build
+  tests="/suite/program --test-threads=1 --exact $(selected "$stage" | cut -d' ' -f2 | xargs)"
+  ! is_full || tests+="; /usr/bin/setpriv --no-new-privs $tests"
+  run_emulated_tests "$tests"
+}
+
+# run_emulated_tests SCRIPT: runs a script that finds the tests of the whole program in /suite.
+run_emulated_tests() {
+  local suite
+  suite=$(awk -F'\t' '$1 == "program" { print $3 }' "$logs/binaries")
+  in_vm_with_python --file "$suite:/suite/program" --file "$gavel:$gavel" --file "testdata/hostile:$top/testdata/hostile" \
+    --memory 4096 --deadline 3000 -- sh -e -c "$1"
+}
+
 # Judges a Python program that is right only if it was forked, with and without subordinate users.
 fork_without_root() {
-  local problem=$logs/forking library number
-  library=$(/usr/bin/python3 -c 'import os; print(os.path.dirname(os.__file__))')
+  local problem=$logs/forking number
   mkdir -p "$problem/data/secret"
   echo 'name: Forking' >"$problem/problem.yaml"
   for number in 1 2 3; do echo True | tee "$problem/data/secret/$number".{in,ans} >/dev/null; done
   printf 'from gc import get_freeze_count\nprint(input() if get_freeze_count() > 2000 else "plain")\n' >"$problem.py"
   chmod -R a+rX "$problem" "$problem.py"
-  deploy/vm/run --user --file "$gavel:/bin/gavel" --file /usr/bin/python3:/usr/bin/python3 --file "$library:$library" \
-    --file "$problem:/forking" --file "$problem.py:/main.py" --env HOME=/tmp --env TERM=dumb --env GAVEL_LANGUAGES_ONLY=python3 --deadline 400 \
+  in_vm_with_python --file "$gavel:/bin/gavel" --file "$problem:/forking" --file "$problem.py:/main.py" \
+    --env GAVEL_LANGUAGES_ONLY=python3 --deadline 400 \
     -- sh -e -c 'set -- gavel judge --time-limit 20s /forking /main.py; "$@"; /usr/bin/setpriv --no-new-privs "$@"'
 }
 

@@ -15,6 +15,7 @@ declare -A TIERS=(
   [shard-runc]="runc runc-hostile"
   [shard-qemu-1]="microvm cgroup-v2"
   [shard-qemu-2]="microvm-servers"
+  [shard-qemu-3]="spares-without-root"
   [shard-toolchains]="toolchains"
   [shard-languages]="languages"
   [shard-conda-forge]="conda-forge"

@@ -56,7 +56,9 @@ impl Results {
 fn run(server: &Server, head: &str, inputs: &[&str], mut fields: Value) -> Results {
     fields["language"] = json!("python3");
     fields["source"] = json!(format!("{head}\n{OBEDIENT}"));
-    fields["wallTimeLimitMs"] = json!(30_000);
+    if fields["wallTimeLimitMs"].is_null() {
+        fields["wallTimeLimitMs"] = json!(30_000);
+    }
     fields["inputs"] = inputs.iter().map(|it| json!({"stdin": it})).collect();
     let created = post(server.url(), "/api/v1/runs", &fields, &[]);
     assert_eq!(created.status, 202, "{created:?}");

@@ -1,27 +1,50 @@
 //! A spare interpreter starts a lone run with the result of a plain start, and holds nothing of the
 //! run before it.
 
-use rustix::process::{Signal, kill_process};
-use rustix::thread::{CpuSet, sched_getcpu, sched_setaffinity};
+mod hostile;
+
+use std::time::Duration;
+
+use rustix::io::Errno;
+use rustix::process::{Pid, Signal, kill_process};
+use rustix::thread::{CpuSet, sched_getaffinity, sched_getcpu, sched_setaffinity};
 use serde_json::{Value, json};
 
 use super::isolation::{SEARCH, process};
 use super::results::{BEHAVIOURS, IMPORTS};
-use super::{count, forks, run};
+use super::{count, finished, forks, run};
 use crate::common::http::post;
-use crate::common::server::Server;
-use crate::common::waiting::until;
+use crate::common::server::{Options, Server};
+use crate::common::waiting::{until, within};
 
-/// Starts a server, and waits for its last self-test, which would take the slot from a spare. It
-/// gets one CPU, because a run on a busy host would go to whichever is less used.
+/// These tests also run in an emulated machine.
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// Starts a server, and waits for its last self-test, which would take the slot from a spare.
 fn server(policy: &str) -> Server {
+    // A canary would take the slot too.
+    let options = super::options(policy).with("canary.interval=0s");
+    let server = with_one_slot(options.with("admission.user_bucket.burst=10000"));
+    within("all languages are tested", WAIT_TIMEOUT, || {
+        server.log().contains(r#""language":"scripts""#)
+    });
+    server
+}
+
+/// Starts a server on one CPU, because a run on a busy host would go to whichever is less used. Its
+/// own threads then get the other CPUs back, so that they do not compete with the programs.
+fn with_one_slot(options: Options) -> Server {
+    let all = sched_getaffinity(None).unwrap();
     let mut one = CpuSet::new();
     one.set(sched_getcpu());
     sched_setaffinity(None, &one).unwrap();
-    let server = Server::start(super::options(policy).with("admission.user_bucket.burst=10000"));
-    until("all languages are tested", || {
-        server.log().contains(r#""language":"scripts""#)
-    });
+    let server = Server::start(options);
+    sched_setaffinity(None, &all).unwrap();
+    for thread in std::fs::read_dir(format!("/proc/{}/task", server.pid())).unwrap() {
+        let id = thread.unwrap().file_name().into_string().unwrap();
+        let moved = sched_setaffinity(Pid::from_raw(id.parse().unwrap()), &all);
+        assert!(matches!(moved, Ok(()) | Err(Errno::SRCH)), "{moved:?}");
+    }
     server
 }
 
@@ -30,7 +53,9 @@ fn followed_by_spare<T>(server: &Server, work: impl FnOnce() -> T) -> (T, bool) 
     let spares = || count(server, "gavel_spare_interpreters_total");
     let before = (spares(), forks(server));
     let result = work();
-    until("a spare interpreter waits", || spares() > before.0);
+    within("a spare interpreter waits", WAIT_TIMEOUT, || {
+        spares() > before.0
+    });
     (result, forks(server) > before.1)
 }
 
@@ -53,9 +78,32 @@ fn a_lone_run_behaves_the_same_with_a_spare_interpreter() {
             assert_eq!(on[field], off[field], "{field} of {input}");
         }
     }
-    assert!(!lone(&forking, "# settrace", "", &fields).1);
-    assert!(!lone(&forking, "", "", &json!({"args": ["other"]})).1);
     assert_eq!(count(&plain, "gavel_spare_interpreters_total"), 0);
+}
+
+#[test]
+fn a_run_starts_plainly_if_it_could_notice_a_fork_or_has_other_arguments() {
+    let server = server("runs");
+    let fields = json!({"args": ["a b"]});
+    lone(&server, "", "", &fields);
+    assert!(lone(&server, "", "", &fields).1);
+    assert!(!lone(&server, "# settrace", "", &fields).1);
+    assert!(!lone(&server, "", "", &json!({"args": ["other"]})).1);
+}
+
+#[test]
+fn a_run_that_fails_without_output_leaves_a_spare_interpreter() {
+    let server = server("runs");
+    let outcome = |source: &str| {
+        let body = json!({"language": "python3", "source": source});
+        followed_by_spare(&server, || {
+            let created = post(server.url(), "/api/v1/runs", &body, &[]);
+            finished(&server, &created.json())["outcome"].take()
+        })
+    };
+    assert_eq!(outcome("1 / 0"), (json!("RTE"), false));
+    assert_eq!(outcome("print("), (json!("CE"), true));
+    assert_eq!(outcome("print()"), (json!("OK"), true));
 }
 
 #[test]
