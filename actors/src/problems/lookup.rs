@@ -146,8 +146,8 @@ impl ProblemLibrary {
         hash: ContentHash,
     ) -> Option<Arc<ProblemPackage>> {
         let contents = self.contents();
-        let both = [&contents.by_id, &contents.covered];
-        both.iter()
+        let all = [&contents.by_id, &contents.covered, &contents.originals];
+        all.iter()
             .find_map(|it| it.get(id).filter(|it| it.hash == hash))
             .cloned()
     }

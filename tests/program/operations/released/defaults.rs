@@ -47,9 +47,13 @@ impl Upgraded {
         self.send(&format!("{who} GET {path}"), &Value::Null)
     }
 
-    fn verdict(&self, problem: &str) -> Value {
+    fn judged(&self, problem: &str) -> Value {
         let body = json!({"problem": problem, "language": "bash", "source": LENGTH});
-        self.send("operator POST submissions?wait=60", &body).json()["verdict"].take()
+        self.send("operator POST submissions?wait=60", &body).json()
+    }
+
+    fn verdict(&self, problem: &str) -> Value {
+        self.judged(problem)["verdict"].take()
     }
 
     fn restart(&mut self) {
@@ -107,6 +111,7 @@ fn the_gate_applies_to_a_directory_when_its_running_contest_has_ended() {
     }
     let check = site.get("operator", "contests/running/check").text;
     assert_eq!(check.matches("problem_fails_gate").count(), 2, "{check}");
+    let earlier = site.judged("windows-in-use");
 
     for action in ["resume", "end"] {
         let done = site.send(
@@ -119,6 +124,12 @@ fn the_gate_applies_to_a_directory_when_its_running_contest_has_ended() {
     until("the copy is served", || {
         site.verdict("windows-in-use") == "WA"
     });
+
+    // The jury still sees the bytes that an earlier submission got.
+    site.restart();
+    let path = format!("submissions/{}/runs/1", earlier["id"].as_str().unwrap());
+    let run = site.get("operator", &path).text;
+    assert!(run.contains(r#""abc\r\n""#), "{run}");
 }
 
 #[test]
