@@ -13,10 +13,12 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::Arc;
 
+use actors::judge::preflight::{TrialResult, Unjudgeable, run_preflight};
 use anyhow::{Context, bail};
 use futures_util::stream::{self, StreamExt};
 use judging::expectations::Glob;
 use judging::packages::ProblemPackage;
+use judging::packages::report::WaivedImportFindings;
 use tempfile::TempDir;
 use tokio::sync::Semaphore;
 
@@ -242,23 +244,26 @@ async fn all(system: &System, args: &Args, opener: &Opener) -> anyhow::Result<Ex
     let verified = RefCell::new(Vec::new());
     let broken = RefCell::new(Vec::new());
     let failed = RefCell::new(None);
+    let waiver = args.plain.waiver();
+    let refuse = |why: BrokenPackageResult| {
+        show.broken(&why);
+        broken.borrow_mut().push(why);
+    };
     let verifying = stream::iter(&args.problems).for_each_concurrent(
         PACKAGES_AT_ONCE,
         async |path| match opener
             .open(&system.expect_judging().environment, path)
             .await
         {
-            Ok(opened) => match one(&context, &show, opened).await {
-                Ok(done) => {
+            Ok(opened) => match one(&context, &show, opened, &waiver).await {
+                Ok(Ok(done)) => {
                     show.inputs(&done);
                     verified.borrow_mut().push(done);
                 }
+                Ok(Err(why)) => refuse(why),
                 Err(error) => *failed.borrow_mut() = Some(error),
             },
-            Err(why) => {
-                show.broken(&why);
-                broken.borrow_mut().push(why);
-            }
+            Err(why) => refuse(why),
         },
     );
     verifying.await;
@@ -268,7 +273,13 @@ async fn all(system: &System, args: &Args, opener: &Opener) -> anyhow::Result<Ex
     sum_up(&context, &show, verified.into_inner(), broken.into_inner())
 }
 
-async fn one(context: &VerifyContext<'_>, show: &Show, opened: Opened) -> anyhow::Result<Verified> {
+/// Verifies a package. The inner error says why a server would refuse it.
+async fn one(
+    context: &VerifyContext<'_>,
+    show: &Show,
+    opened: Opened,
+    waiver: &WaivedImportFindings,
+) -> anyhow::Result<Result<Verified, BrokenPackageResult>> {
     let Opened {
         package,
         shown,
@@ -282,6 +293,11 @@ async fn one(context: &VerifyContext<'_>, show: &Show, opened: Opened) -> anyhow
     let done = PackageVerifier::new(context, package.clone(), shown, &notify)
         .verify()
         .await;
+    // A submission with an unexpected verdict says more about a checker than its trial does.
+    let tried = match &done {
+        Ok(done) if done.is_ok() => try_checker(context.system, &package, waiver).await,
+        _ => Ok(()),
+    };
     if context.options.submissions.is_empty() {
         note_statements(context.system, &package).await;
     }
@@ -292,6 +308,13 @@ async fn one(context: &VerifyContext<'_>, show: &Show, opened: Opened) -> anyhow
         let _ = supervision::blocking(move || std::fs::remove_dir_all(dir)).await;
     }
     let mut done = done?;
+    if let Err(Unjudgeable { code, message }) = tried {
+        return Ok(Err(BrokenPackageResult {
+            problem: done.problem,
+            code: code.to_owned(),
+            message,
+        }));
+    }
     done.report = Some(report);
     if done.counts.as_promised + done.counts.violated == 0 && !package.kind.submit_answer {
         done.warnings
@@ -302,7 +325,19 @@ async fn one(context: &VerifyContext<'_>, show: &Show, opened: Opened) -> anyhow
     done.inputs.invalid_inputs.extend(invalid);
     let skipped = built.skipped.into_iter().map(SkippedValidator::from);
     done.inputs.skipped_input_validators.extend(skipped);
-    Ok(done)
+    Ok(Ok(done))
+}
+
+/// Fails if the checker fails its trial. The lines of the submissions show all other findings.
+async fn try_checker(
+    system: &System,
+    package: &Arc<ProblemPackage>,
+    waiver: &WaivedImportFindings,
+) -> Result<(), Unjudgeable> {
+    match run_preflight(&system.expect_judging().environment, package).await {
+        failed @ TrialResult::FailedChecker(_) => failed.conclude(package, Some(waiver)).map(drop),
+        _ => Ok(()),
+    }
 }
 
 /// Converts the statements in sandboxes, as a server would, and prints what contestants would miss.

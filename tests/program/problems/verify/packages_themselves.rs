@@ -47,6 +47,22 @@ fn invalid_inputs_fail_and_validators_that_cannot_run_are_named() {
 }
 
 #[test]
+fn a_checker_that_accepts_everything_fails_unless_it_is_waived() {
+    let shop = VerifyFixture::new();
+    let settings = "name: Sum\nvalidation: custom\n";
+    shop.write("problem.yaml", settings);
+    shop.write("output_validators/check.py", "raise SystemExit(42)\n");
+    let (code, lines, message) = shop.verify(&["sum"]);
+    let summary = lines.last().unwrap();
+    assert_eq!(code, Some(2), "{message}");
+    assert_eq!(summary["ok"], false);
+    let refusal = summary["broken"][0]["message"].as_str().unwrap();
+    assert!(refusal.contains("accepts an empty output"), "{refusal}");
+    let (code, _, message) = shop.verify(&["sum", "--waive", "output_validators"]);
+    assert_eq!(code, Some(0), "{message}");
+}
+
+#[test]
 fn unknown_keys_and_unmatched_expectations_are_reported() {
     let shop = VerifyFixture::new();
     shop.write("problem.yaml", "name: Sum\nlimits: {timelimit: 5}\n");
