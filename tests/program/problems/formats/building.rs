@@ -33,6 +33,13 @@ int main(int argc, char **argv) {
     ON("fail") return fputs("no such tree", stderr), 3;
 }
 "#;
+const CHECKER: &str = r#"#include <stdio.h>
+int main(int argc, char **argv) {
+    int is_wrong = getc(fopen(argv[2], "r")) != getc(fopen(argv[3], "r"));
+    fputs(is_wrong ? "wrong answer" : "ok", stderr);
+    return is_wrong;
+}
+"#;
 const FILES: [(&str, &str); 7] = [
     ("gen.c", GENERATOR),
     (
@@ -45,10 +52,7 @@ const FILES: [(&str, &str); 7] = [
         "val.c",
         "#include <stdio.h>\nint main() { getchar(); return getchar() == '!'; }\n",
     ),
-    (
-        "check.c",
-        "#include <stdio.h>\nint main() { fputs(\"ok\", stderr); }\n",
-    ),
+    ("check.c", CHECKER),
     (
         "sol.c",
         "#include <stdio.h>\nint main() { putchar(getchar()); return getchar() == '?'; }\n",
