@@ -2,6 +2,7 @@
 
 #![cfg(test)]
 
+mod fork_server;
 mod hostile;
 mod language_tests;
 mod languages;

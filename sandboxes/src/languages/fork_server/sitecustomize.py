@@ -235,7 +235,11 @@ def serve() -> ImportError | None:
     handler.blocks = sys.getallocatedblocks()
     worker.send(b"r")
     while True:
-        require(worker.recv(1) == b"f")
+        request = worker.recv(1)
+        # A child that is killed at once leaves its streams unread. `recv` has closed them.
+        if request == b"s":
+            continue
+        require(request == b"f")
         if os.fork() == 0:
             enter_run(worker, imported)
             return absent
