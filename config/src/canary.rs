@@ -11,7 +11,7 @@ use super::units::TimeSpan;
 pub struct Canary {
     /// Time before the first canary and between two of them, from 1s to 1d. `0s`: disabled.
     pub interval: TimeSpan,
-    /// A canary fails if judging has not started within this time, from 1s to 1d.
+    /// How long a canary may wait for judging, and then for its verdict, from 1s to 1d.
     pub timeout: TimeSpan,
     /// Language of the canary. Empty: the first available of C, C++, Python, Bash and the others.
     pub language: String,

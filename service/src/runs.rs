@@ -66,6 +66,8 @@ impl RunDraft {
 pub enum RunDeadline {
     /// The run must start within this time, and may then finish.
     Start(Duration),
+    /// The run must start within this time, and then finish within the same time.
+    EachPhase(Duration),
     /// The run must finish within this time, because the client stops waiting soon afterwards.
     Answer(Duration),
 }
@@ -174,7 +176,12 @@ impl<'a> Runs<'a> {
         deadline: RunDeadline,
     ) -> Result<Option<RunState>, Refusal> {
         caller.require_scope(Scope::Read)?;
-        let (RunDeadline::Start(max_wait) | RunDeadline::Answer(max_wait)) = deadline;
+        let (max_wait, extra_if_started) = match deadline {
+            // Compilation may take twice its limit in wall-clock time.
+            RunDeadline::Start(wait) => (wait, self.max_limits().time * 4),
+            RunDeadline::EachPhase(wait) => (wait, wait),
+            RunDeadline::Answer(wait) => (wait, Duration::ZERO),
+        };
         let until = Instant::now() + max_wait;
         let reports_limit = draft.reports_rate_limit;
         let time_limit = draft.body.spec.limits.wall;
@@ -190,11 +197,8 @@ impl<'a> Runs<'a> {
         let unfinished_at_start = self.unfinished_count(caller);
         let left = until.saturating_duration_since(Instant::now());
         let mut ran = self.wait_for_run(caller, id, left).await?;
-        if ran.status == Status::Judging && matches!(deadline, RunDeadline::Start(_)) {
-            // Compilation may take twice its limit in wall-clock time.
-            ran = self
-                .wait_for_run(caller, id, self.max_limits().time * 4)
-                .await?;
+        if ran.status == Status::Judging {
+            ran = self.wait_for_run(caller, id, extra_if_started).await?;
         }
         if ran.status == Status::Done {
             return Ok(Some(ran));

@@ -64,7 +64,7 @@ impl Service {
         let limits = &mut body.spec.limits;
         limits.cpu = limits.cpu.min(max_time);
         limits.wall = limits.wall.min(max_time);
-        let deadline = RunDeadline::Start(config.timeout.0);
+        let deadline = RunDeadline::EachPhase(config.timeout.0);
         let ran = self
             .runs()
             .submit_and_wait(&caller, RunDraft::new(body), (), deadline)

@@ -104,6 +104,26 @@ fn the_canary_fails_while_sandboxes_fail_and_recovers() {
 }
 
 #[test]
+fn a_canary_that_starts_and_does_not_end_fails_in_time() {
+    let dir = tempfile::tempdir().unwrap();
+    // Unlike the self-test, a canary has lines with only a space.
+    let hang = r#""-c", "! grep -qx ' ' $0 || sleep 600; . $0""#;
+    let default = include_str!("../../../sandboxes/languages/bash.toml");
+    let bash = default.replace(r#""--noprofile""#, hang);
+    std::fs::write(dir.path().join("bash.toml"), bash).unwrap();
+    let options = Options::default()
+        .with(&format!("languages.dir={}", dir.path().display()))
+        .with("canary.language=bash")
+        .with("canary.interval=1s")
+        .with("canary.timeout=2s");
+    let server = Server::start(options);
+    until("the failure is logged", || {
+        server.log().contains("no verdict within canary.timeout")
+    });
+    wait_for(&server, "gavel_canary_failing", |it| it == 1.0);
+}
+
+#[test]
 fn only_a_finished_backup_counts_and_a_restart_remembers_it() {
     const BACKUP: &str = "gavel_last_backup_timestamp_seconds";
     let mut server = Server::start(Options::default());
