@@ -28,10 +28,26 @@ pub(crate) fn open(dir: &Path) -> Store {
     Store::open(StoreConfig::new(dir), &tree, clock()).expect("it opens")
 }
 
-pub(crate) fn temporary() -> (tempfile::TempDir, Store) {
+/// A temporary directory that closes its first store when it is dropped. An open store keeps seven
+/// descriptors, and all tests of the crate often share a limit of 1,024.
+pub(crate) struct StoreDir(tempfile::TempDir, Store);
+
+impl StoreDir {
+    pub(crate) fn path(&self) -> &Path {
+        self.0.path()
+    }
+}
+
+impl Drop for StoreDir {
+    fn drop(&mut self) {
+        self.1.close();
+    }
+}
+
+pub(crate) fn temporary() -> (StoreDir, Store) {
     let dir = tempfile::tempdir().expect("a directory");
     let store = open(dir.path());
-    (dir, store)
+    (StoreDir(dir, store.clone()), store)
 }
 
 #[tokio::test]

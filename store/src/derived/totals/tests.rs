@@ -311,6 +311,7 @@ async fn run(steps: Vec<Step>) {
     let store = with_derived_rows(&store, dir.path(), Writes::new());
     store.build_missing_derived_rows().await.unwrap();
     assert_eq!(total_rows(&store), followed);
+    store.close();
 }
 
 proptest! {
