@@ -62,6 +62,9 @@ fn a_lone_submission_waits_for_few_of_the_many_that_came_before() {
     let host = fixture.start(fixture.member("judgehost", "j1").set(one_slot));
     host.ready();
     let submit = |user, mark: &str| submit_as(&gateway, user, &Program::asleep(mark, 0.7)).id();
+    // A judgehost pulls further jobs while it fetches a package, and none can overtake those.
+    let fetching = submit("eager", "fetching");
+    assert_eq!(verdict(&gateway, &fetching, WAIT_TIMEOUT), "AC");
     let many = Vec::from_iter((0..9).map(|number| submit("eager", &number.to_string())));
     let lone = submit("patient", "lone");
     for id in many.iter().chain([&lone]) {
@@ -69,8 +72,7 @@ fn a_lone_submission_waits_for_few_of_the_many_that_came_before() {
     }
     let time = |id: &str, field: &str| view(&gateway, id)[field].as_str().unwrap().to_owned();
     let waiting = time(&lone, "receivedAt")..time(&lone, "startedAt");
-    let ahead = many
-        .iter()
-        .filter(|id| waiting.contains(&time(id, "startedAt")));
-    assert!(ahead.count() <= 3);
+    let starts = Vec::from_iter(many.iter().map(|id| time(id, "startedAt")));
+    let ahead = starts.iter().filter(|start| waiting.contains(*start));
+    assert!(ahead.count() <= 3, "{waiting:?}: {starts:?}");
 }
