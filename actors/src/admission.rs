@@ -3,7 +3,7 @@
 //! The [`AdmissionActor`] actor keeps the gate's counts up to date.
 //!
 //! The order is: idempotency, token bucket, quota, circuit breaker, load shedding, expected wait,
-//! fairness, storage. Authentication and validation happen earlier. Every refusal has a stable
+//! deferral, storage. Authentication and validation happen earlier. Every refusal has a stable
 //! code, a message and a retry delay.
 
 mod actor;
@@ -13,7 +13,6 @@ mod client;
 mod clients;
 mod config;
 mod drain;
-mod fairness;
 mod gate;
 mod limit_status;
 mod line;
@@ -34,7 +33,6 @@ pub use checks::AdmissionDecision;
 pub use client::{AdmissionClient, LimitPolicy};
 pub use config::AdmissionConfig;
 pub use drain::DrainRate;
-pub use fairness::{FairnessConfig, is_within_fair_share, max_min_shares};
 pub use gate::{AdmissionGate, AdmissionTicket, BreakerOutcome, GateStatus};
 pub use limit_status::LimitStatus;
 pub use line::QueuePosition;

@@ -3,12 +3,12 @@
 //! from quorum queues when a slot is free.
 
 mod embedded;
-mod parties;
 mod paused;
 mod queue;
 mod restarts;
 mod shares;
 mod trials;
+mod turns;
 mod weighted;
 
 use std::sync::Arc;
@@ -20,6 +20,7 @@ use judging::packages::ProblemPackage;
 use judging::submissions::{Priority, Submission};
 use tokio::sync::Notify;
 pub use trials::slots_for_trials;
+pub use turns::{TurnOwner, TurnQueue};
 pub use weighted::{WeightedRoundRobin, Weights};
 
 use crate::pool::PoolKind;

@@ -25,6 +25,7 @@ pub mod inputs;
 mod interaction;
 mod judgement_runs;
 mod jury;
+mod max_min;
 pub mod measure;
 mod named_files;
 mod options;

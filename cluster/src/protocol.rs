@@ -22,7 +22,7 @@ use crate::topology::Topology;
 
 /// Members with equal numbers can be replaced one at a time. Raise it when a member of the last
 /// release could misread, ignore or undo what this one sends.
-pub const PROTOCOL: u32 = 2;
+pub const PROTOCOL: u32 = 3;
 /// The number of the members that announce none.
 pub(crate) const FIRST_PROTOCOL: u32 = 1;
 

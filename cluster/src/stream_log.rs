@@ -300,7 +300,6 @@ impl Shared {
         let (mut envelope, large) = Envelope::pack(submission);
         envelope.key_free_at = key_free_at;
         envelope.metadata.package = destination.package;
-        envelope.metadata.via.clone_from(&self.name);
         envelope.metadata.reply = note.reply;
         envelope.metadata.expires_at = note.expires_at;
         envelope.deferred = deferred;

@@ -16,7 +16,6 @@ const OF_GATEWAYS: &[&str] = &[
     "access.public_problems",
     "access.session_lifetime",
     "admission.address_bucket",
-    "admission.fairness",
     "admission.quota",
     "admission.user_bucket",
     "amqp.producer_priorities",

@@ -9,7 +9,6 @@ use judging::submissions::{Priority, Submission};
 use super::client::AdmissionClient;
 use super::clients::{Clients, Limits, Moment};
 use super::config::AdmissionConfig;
-use super::fairness::is_within_fair_share;
 use super::load::{Load, SubmissionOwner};
 use super::marks::Mark;
 use super::refusal::AdmissionError;
@@ -116,7 +115,7 @@ impl Checks {
         if let Some(breaker) = &mut self.breaker {
             breaker.record_start(at.now);
         }
-        let deferred = self.has_broker && self.must_wait_for_turn(config, asking, waiting);
+        let deferred = self.has_broker && self.must_wait_for_turn(asking, waiting.total);
         // A stopped trial run would still count towards its party's share, so none would gain.
         let may_stop = self.has_broker
             && !submission.extras.leaves_slot
@@ -129,23 +128,12 @@ impl Checks {
         Ok(AdmissionDecision { deferred, may_stop })
     }
 
-    fn must_wait_for_turn(
-        &mut self,
-        config: &AdmissionConfig,
-        asking: &AdmissionRequest<'_>,
-        waiting: WaitingCounts,
-    ) -> bool {
-        // It is the turn of a tenant without a job.
-        if waiting.of_tenant == 0 {
-            return false;
-        }
+    fn must_wait_for_turn(&mut self, asking: &AdmissionRequest<'_>, outstanding: usize) -> bool {
         let is_further_trial =
             asking.submission.extras.leaves_slot && self.load.of_party(asking.whose.party) > 0;
         let for_slots = DIRECT_JOBS_PER_SLOT * self.cluster_slots.max(1);
         let room = for_slots + self.load.recent_verdicts(asking.at.now);
-        is_further_trial
-            || waiting.total >= room
-            || !is_within_fair_share(&config.fairness, waiting.of_tenant, waiting.total)
+        is_further_trial || outstanding >= room
     }
 
     /// The name of the event log's circuit breaker.

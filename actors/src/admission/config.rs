@@ -2,7 +2,6 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::fairness::FairnessConfig;
 use super::quota::QuotaLimits;
 use super::shedding::SheddingConfig;
 use super::token_bucket::BucketLimits;
@@ -22,8 +21,6 @@ pub struct AdmissionConfig {
     pub shedding: SheddingConfig,
     /// The circuit breakers of the store, the broker and each pool.
     pub breaker: BreakerConfig,
-    /// Fair sharing between the tenants of a cluster.
-    pub fairness: FairnessConfig,
     /// A run with `wait` is refused if its expected time in the queue exceeds this many seconds.
     pub run_wait_seconds: f64,
     /// The maximum number of users and API keys whose limits are tracked. New clients are refused
@@ -45,7 +42,6 @@ impl Default for AdmissionConfig {
             quota: QuotaLimits::default(),
             shedding: SheddingConfig::default(),
             breaker: BreakerConfig::default(),
-            fairness: FairnessConfig::default(),
             run_wait_seconds: 5.0,
             remembered_clients: 100_000,
             store_timeout_seconds: 5,

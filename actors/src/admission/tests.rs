@@ -480,7 +480,7 @@ async fn gateways_share_a_token_bucket_and_a_replay_does_not_empty_it() {
 }
 
 #[actix::test]
-async fn in_a_cluster_only_a_tenant_without_a_job_may_join_full_queues() {
+async fn in_a_cluster_nobody_joins_full_queues_out_of_turn() {
     let fixture = fixture(AdmissionConfig::default());
     let gate = fixture.reception.gate();
     gate.set_broker_outage(None);
@@ -496,6 +496,5 @@ async fn in_a_cluster_only_a_tenant_without_a_job_may_join_full_queues() {
         [false, false, false, false, true, true]
     );
     assert!(is_deferred(6, "site/", "patient"));
-    assert!(!is_deferred(7, "school/", "ada"));
-    assert!(is_deferred(8, "school/", "bob"));
+    assert!(is_deferred(7, "school/", "ada"));
 }

@@ -23,7 +23,8 @@ use store::{PendingJudgement, Store, StoreError};
 use tokio::sync::Notify;
 
 use super::paused::Paused;
-use super::queue::{Arrival, Join, Queue};
+use super::queue::{Arrival, Queue};
+use super::turns::TurnOwner;
 use super::weighted::Weights;
 use super::{Job, JobSource, PoolSelector, QueueDepth};
 use crate::pool::PoolKind;
@@ -152,19 +153,20 @@ fn resumed(store: &Store, classify: &PoolSelector, one: &PendingJudgement) -> Ar
         Ok(None) | Err(_) => Arrival {
             pool: PoolKind::Container,
             judgement: one.judgement,
-            tenant: one.tenant.clone(),
-            party: Submitter::User(one.user.clone()),
+            owner: TurnOwner {
+                tenant: one.tenant.clone(),
+                party: Submitter::User(one.user.clone()),
+                goes_first: false,
+            },
             priority: one.priority,
-            join: Join::InTurn,
+            goes_last: false,
             leaves_slot: false,
             is_run: false,
             attempt: 1,
         },
     };
     (arrival.priority, arrival.attempt) = (one.priority, one.attempts + 1);
-    if one.attempts > 0 {
-        arrival.join = Join::Last;
-    }
+    arrival.goes_last = one.attempts > 0;
     arrival
 }
 

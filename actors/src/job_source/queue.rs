@@ -3,14 +3,13 @@
 
 use std::collections::btree_map::{BTreeMap, Entry};
 
-use judging::ids::{JudgementId, TenantId};
-use judging::submissions::{Priority, Submission, Submitter};
+use judging::ids::JudgementId;
+use judging::submissions::{Priority, Submission};
 
 use super::QueueDepth;
-use super::parties::{PartyQueues, Ticket};
 use super::restarts::Restarts;
-use super::shares::{Shares, Turn};
 use super::trials::Trials;
+use super::turns::{TurnOwner, TurnQueue};
 use super::weighted::{CLASSES, WeightedRoundRobin, Weights};
 use crate::pool::PoolKind;
 
@@ -42,26 +41,15 @@ struct Waiting {
     attempt: u32,
 }
 
-/// Where a judgement is inserted into the queue.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Join {
-    /// After its party's other jobs.
-    InTurn,
-    /// Before those jobs of its tenant that no person is waiting for.
-    Ahead,
-    /// After all jobs of the same priority.
-    Last,
-}
-
 /// A judgement to be queued.
 #[derive(Clone, Debug)]
 pub(super) struct Arrival {
     pub(super) pool: PoolKind,
     pub(super) judgement: JudgementId,
-    pub(super) tenant: TenantId,
-    pub(super) party: Submitter,
+    pub(super) owner: TurnOwner,
     pub(super) priority: Priority,
-    pub(super) join: Join,
+    /// Whether it goes after all jobs of its priority, instead of in its turn.
+    pub(super) goes_last: bool,
     /// See [`judging::submissions::Extras::leaves_slot`].
     pub(super) leaves_slot: bool,
     pub(super) is_run: bool,
@@ -71,17 +59,12 @@ pub(super) struct Arrival {
 impl Arrival {
     /// Describes the first attempt at a judgement of `submission`.
     pub(super) fn of(submission: &Submission, pool: PoolKind, judgement: JudgementId) -> Self {
-        let is_contested = submission.contest.is_some() && submission.priority == Priority::High;
         Self {
             pool,
             judgement,
-            tenant: submission.tenant.clone(),
-            party: submission.submitter(),
+            owner: TurnOwner::of(submission),
             priority: submission.priority,
-            join: match submission.is_awaited_by_user() || is_contested {
-                true => Join::Ahead,
-                false => Join::InTurn,
-            },
+            goes_last: false,
             leaves_slot: submission.extras.leaves_slot,
             is_run: submission.is_standalone_run(),
             attempt: 1,
@@ -93,18 +76,13 @@ pub(super) struct Queue {
     /// The sequence number up to which the event log has been read.
     pub(super) cursor: u64,
     choice: WeightedRoundRobin,
-    /// Indexed by pool, then priority, then turn. Turns are numbered across all pools, so pools
-    /// that are queried together behave like one queue.
-    waiting: [[BTreeMap<Turn, Ticket<Waiting>>; 3]; 3],
-    /// By pool, then by class.
-    parties: [[PartyQueues<Waiting>; 3]; 3],
+    /// By class, with a lane for each pool.
+    turns: [TurnQueue<Waiting, 3>; 3],
     restarts: Restarts,
     trials: Trials,
     /// The number of slots, by pool.
     slots: [usize; 3],
     depths: [QueueDepth; 3],
-    /// By class.
-    shares: [Shares<TenantId>; 3],
     /// All unsettled judgements, whether waiting or taken, by [`key`].
     known: BTreeMap<(u128, u32), Place>,
 }
@@ -115,13 +93,11 @@ impl Queue {
         Self {
             cursor,
             choice: WeightedRoundRobin::new(weights),
-            waiting: Default::default(),
-            parties: Default::default(),
+            turns: Default::default(),
             restarts: Restarts::default(),
             trials: Trials::default(),
             slots: [PoolKind::Container, PoolKind::Microvm, PoolKind::Trusted].map(slots),
             depths: [QueueDepth::default(); 3],
-            shares: Default::default(),
             known: BTreeMap::new(),
         }
     }
@@ -167,10 +143,9 @@ impl Queue {
         let Arrival {
             pool,
             judgement,
-            tenant,
-            party,
+            owner,
             priority,
-            join,
+            goes_last,
             attempt,
             ..
         } = arrival;
@@ -187,16 +162,11 @@ impl Queue {
             waiting: true,
         };
         unknown.insert(place);
-        let waiting = self.depth().count_for_priority(CLASSES[class]);
         let one = Waiting { judgement, attempt };
-        let (turn, ticket) = match join {
-            Join::InTurn | Join::Ahead => (
-                self.shares[class].arrive(&tenant, waiting),
-                self.parties[place.pool][class].add(tenant, &party, join == Join::Ahead, one),
-            ),
-            Join::Last => (self.shares[class].behind_all(), Ticket::Job(one)),
-        };
-        self.waiting[place.pool][class].insert(turn, ticket);
+        match goes_last {
+            true => self.turns[class].push_last(place.pool, one),
+            false => self.turns[class].push(place.pool, &owner, one),
+        }
         self.count(place, 1);
     }
 
@@ -211,9 +181,8 @@ impl Queue {
         };
         place.waiting = true;
         let place = *place;
-        let turn = self.shares[place.class].before_all();
         let one = Waiting { judgement, attempt };
-        self.waiting[place.pool][place.class].insert(turn, Ticket::Job(one));
+        self.turns[place.class].push_first(place.pool, one);
         self.count(place, 1);
     }
 
@@ -226,29 +195,17 @@ impl Queue {
         };
         let chosen = self.choice.next([0, 1, 2].map(waits))?;
         let class = CLASSES.iter().position(|known| *known == chosen)?;
-        loop {
-            let fronts = pools.iter().filter_map(|pool| {
-                let (turn, _) = self.waiting[*pool][class].first_key_value()?;
-                Some((*turn, *pool))
-            });
-            let (_, pool) = fronts.min()?;
-            let (turn, ticket) = self.waiting[pool][class].pop_first()?;
-            let Some(next) = self.parties[pool][class].serve(ticket) else {
-                continue;
-            };
-            // Skip a judgement that was settled while it waited.
-            if let Some(place) = self
-                .known
-                .get_mut(&key(next.judgement))
-                .filter(|place| place.waiting)
-            {
-                place.waiting = false;
-                let place = *place;
-                self.shares[class].served(turn);
-                self.count(place, -1);
-                return Some((next.judgement, next.attempt));
-            }
-        }
+        // A judgement can be settled while it waits.
+        let is_wanted = |one: &Waiting| {
+            let place = self.known.get(&key(one.judgement));
+            place.is_some_and(|place| place.waiting)
+        };
+        let next = self.turns[class].pop(&pools, is_wanted)?;
+        let place = self.known.get_mut(&key(next.judgement))?;
+        place.waiting = false;
+        let place = *place;
+        self.count(place, -1);
+        Some((next.judgement, next.attempt))
     }
 
     /// Returns whether a run must be stopped if it outlasts its first turn now.

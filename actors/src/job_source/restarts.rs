@@ -9,10 +9,11 @@
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
 
-use judging::ids::{JudgementId, TenantId};
-use judging::submissions::{Priority, Submitter};
+use judging::ids::JudgementId;
+use judging::submissions::Priority;
 
-use super::queue::{Arrival, Join};
+use super::queue::Arrival;
+use super::turns::TurnOwner;
 use crate::pool::PoolKind;
 
 /// Identifies the runs of one party that wait in the same line.
@@ -20,9 +21,7 @@ use crate::pool::PoolKind;
 struct GroupKey {
     pool: PoolKind,
     priority: Priority,
-    tenant: TenantId,
-    party: Submitter,
-    goes_first: bool,
+    owner: TurnOwner,
 }
 
 struct Group {
@@ -58,9 +57,7 @@ impl Restarts {
         let key = Arc::new(GroupKey {
             pool: arrival.pool,
             priority: arrival.priority,
-            tenant: arrival.tenant.clone(),
-            party: arrival.party.clone(),
-            goes_first: arrival.join == Join::Ahead,
+            owner: arrival.owner.clone(),
         });
         let group = self.groups.entry(Arc::clone(&key)).or_insert(Group {
             slots: slots.max(1),

@@ -6,7 +6,7 @@ use std::collections::{HashMap, VecDeque};
 use judging::ids::{JudgementId, TenantId};
 use judging::submissions::{Priority, Submitter};
 
-use super::queue::{Arrival, Join};
+use super::queue::Arrival;
 
 /// Returns how many slots the trial runs of one party may use, out of `slots`.
 #[must_use]
@@ -38,13 +38,14 @@ impl Trials {
         if self.known.contains_key(&arrival.judgement) {
             return None;
         }
-        let whose = (arrival.tenant.clone(), arrival.party.clone());
+        let whose = (arrival.owner.tenant.clone(), arrival.owner.party.clone());
         self.known.insert(arrival.judgement, (whose.clone(), true));
         self.held[arrival.priority as usize] += 1;
         let held = &mut self.parties.entry(whose.clone()).or_default().held;
-        let place = match arrival.join {
-            Join::Ahead => held.partition_point(|(other, _)| other.join == Join::Ahead),
-            Join::InTurn | Join::Last => held.len(),
+        let goes_first = |run: &Arrival| run.owner.goes_first && !run.goes_last;
+        let place = match goes_first(&arrival) {
+            true => held.partition_point(|(other, _)| goes_first(other)),
+            false => held.len(),
         };
         held.insert(place, (arrival, slots_for_trials(slots)));
         self.admit(&whose)

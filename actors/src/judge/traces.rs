@@ -13,7 +13,7 @@ use judging::submissions::Submission;
 use sandboxes::excerpt::excerpt;
 use sandboxes::outcome::{CapturedOutput, Outcome, RunStopReason};
 
-use crate::admission::max_min_shares;
+use super::max_min::max_min_shares;
 
 /// The budget for failed testcases, and again for all others.
 const JUDGEMENT_BYTES: u64 = 2 << 20;

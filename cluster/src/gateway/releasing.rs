@@ -1,19 +1,17 @@
-//! Queues the jobs of deferred submissions in turn, a few at a time.
+//! Queues the jobs of deferred submissions in turn, a few at a time. Every gateway follows the
+//! queues, so that it knows the turns when it becomes the leader.
 
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::job_source::slots_for_trials;
 use judging::ids::{ContestId, ProblemId, SubmissionId};
 use lapin::Channel;
 use parking_lot::Mutex;
-use store::Store;
 
 use super::{LeaderState, Members};
 use crate::messages::{Envelope, JobMetadata, StreamMessage, WakeNotice};
 use crate::publisher::Message;
-use crate::rules::deferral::QueueCapacity;
 use crate::rules::window::QueueWindow;
 use crate::stream_log::Shared;
 use crate::topology::{JobQueue, depth};
@@ -87,27 +85,21 @@ impl Releasing<'_> {
         }
         let name = queue.name(&self.shared.topology);
         let ready = depth(channel, &name).await? as usize;
-        // The other gateways see the same free space and fill their share of it.
+        let load = self.shared.turns.record_depth(queue, ready, slots);
+        // Several gateways would each give out turns of their own.
+        if !self.leading.is_leader(self.shared.now()) {
+            return Ok(());
+        }
         let window = self.windows.entry(queue).or_default();
-        let places = window
-            .free_places(slots, ready)
-            .div_ceil(self.members.gateway_count());
-        let capacity = QueueCapacity {
-            places,
-            trials: slots_for_trials(slots),
-        };
-        let leads = self.leading.is_leader(self.shared.now());
+        let places = window.free_places(load);
         // Thousands of submissions may wait for one paused problem.
         let pauses = Mutex::new(HashMap::new());
         let is_paused = |of: &(ContestId, ProblemId)| {
             let look_up = || !self.shared.store.may_resume_judging(&of.0, &of.1);
             *pauses.lock().entry(of.clone()).or_insert_with(look_up)
         };
-        let may = |note: &JobMetadata| {
-            (note.via == self.shared.name || (leads && !self.members.is_gateway_live(&note.via)))
-                && !note.of.as_ref().is_some_and(is_paused)
-        };
-        let chosen = self.shared.turns.choose(queue, capacity, may);
+        let must_wait = |note: &JobMetadata| note.of.as_ref().is_some_and(is_paused);
+        let chosen = self.shared.turns.choose(queue, places, must_wait);
         window.record_refill(chosen.len() >= places);
         let jobs = chosen
             .into_iter()
@@ -125,9 +117,18 @@ impl Releasing<'_> {
         queue: JobQueue,
     ) -> Option<SubmissionId> {
         let shared = self.shared;
-        let Some(mut envelope) = envelope(&shared.store, id) else {
-            shared.turns.put_back(id);
-            return None;
+        let mut envelope = match shared.store.submission(id) {
+            Ok(Some(submission)) => Envelope::pack(submission).0,
+            // An erasure ends a submission without a verdict.
+            Ok(None) => {
+                shared.turns.forget(id);
+                return None;
+            }
+            Err(error) => {
+                tracing::warn!(submission = %id, %error, "a deferred submission cannot be read");
+                shared.turns.put_back(id);
+                return None;
+            }
         };
         let pause = (note.of.as_ref())
             .map(|(contest, problem)| shared.store.problem_pause_state(contest, problem));
@@ -170,16 +171,6 @@ impl Releasing<'_> {
             Err(error) => {
                 tracing::warn!(%error, "failed to report the released jobs; will retry")
             }
-        }
-    }
-}
-
-fn envelope(store: &Store, id: SubmissionId) -> Option<Envelope> {
-    match store.submission(id) {
-        Ok(found) => found.map(|submission| Envelope::pack(submission).0),
-        Err(error) => {
-            tracing::warn!(submission = %id, %error, "a deferred submission cannot be read");
-            None
         }
     }
 }

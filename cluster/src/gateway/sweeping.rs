@@ -378,7 +378,6 @@ pub(super) async fn enqueue_job(shared: &Shared, judgement: JudgementId, queue: 
     let package = (shared.route)(&submission).package;
     let (mut envelope, _) = Envelope::pack(submission);
     envelope.metadata.package = package;
-    envelope.metadata.via.clone_from(&shared.name);
     let message = StreamMessage::Accepted(Box::new(envelope));
     let properties = message.properties(shared.clock.now());
     let properties = with_header(properties, RESEND_HEADER, AMQPValue::LongInt(1));

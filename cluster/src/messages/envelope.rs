@@ -61,7 +61,7 @@ pub struct Envelope {
     /// How its job is judged and answered.
     #[serde(flatten)]
     pub metadata: JobMetadata,
-    /// Whether its tenant was over its share, so that its job is queued later.
+    /// Whether the job queues were full, so that its job is queued in its turn.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub deferred: bool,
     /// Whether it was published again by a replica because the stream had lost it.
@@ -86,9 +86,6 @@ pub struct JobMetadata {
     /// W3C trace context of the request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub traceparent: Option<String>,
-    /// The gateway that accepted it.
-    #[serde(default)]
-    pub via: String,
     /// The time after which the verdict is no longer needed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expires_at: Option<Timestamp>,
@@ -245,7 +242,6 @@ mod tests {
             "package": ContentHash::of(b"package"),
             "reply": {"queue": "replies", "correlationId": "7", "form": "celery"},
             "traceparent": "00-1-2-01",
-            "via": "g1",
             "expiresAt": Timestamp(5),
         });
         let mut message = metadata.clone();

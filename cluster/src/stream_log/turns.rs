@@ -10,7 +10,8 @@ use store::{Store, StoreError};
 
 use super::JobAssigner;
 use crate::messages::{JobMetadata, StreamMessage};
-use crate::rules::deferral::{DeferredJobs, JobOwner, QueueCapacity};
+use crate::rules::deferral::{DeferredJobs, JobOwner};
+use crate::rules::window::QueueLoad;
 use crate::topology::JobQueue;
 
 /// The deferred submissions.
@@ -32,11 +33,8 @@ impl Turns {
             let Some(submission) = store.submission(id)? else {
                 continue;
             };
-            let claim = JobOwner::of(&submission);
-            match note {
-                Some(note) => core.record_deferred(id, &claim, queue_of(&submission, route), note),
-                None => core.record_queued(id, &claim),
-            }
+            let queue = queue_of(&submission, route);
+            core.record_accepted(id, JobOwner::of(&submission), queue, note);
         }
         *self.core.lock() = core;
         Ok(())
@@ -48,21 +46,13 @@ impl Turns {
             StreamMessage::Accepted(envelope) => {
                 let id = envelope.id();
                 let head = envelope.without_files();
-                if envelope.deferred {
-                    let queue = queue_of(head, route);
-                    let note = envelope.job_metadata();
-                    self.core
-                        .lock()
-                        .record_deferred(id, &JobOwner::of(head), queue, note);
-                } else {
-                    self.core.lock().record_queued(id, &JobOwner::of(head));
-                }
-            }
-            StreamMessage::Judged(judged) => {
+                let queue = queue_of(head, route);
+                let note = envelope.deferred.then(|| envelope.job_metadata());
                 self.core
                     .lock()
-                    .record_judged(judged.report.judgement.submission);
+                    .record_accepted(id, JobOwner::of(head), queue, note);
             }
+            StreamMessage::Judged(judged) => self.forget(judged.report.judgement.submission),
             StreamMessage::Released(_)
             | StreamMessage::Results(_)
             | StreamMessage::Start(_)
@@ -76,6 +66,11 @@ impl Turns {
             | StreamMessage::Record(_)
             | StreamMessage::Progress(_) => {}
         }
+    }
+
+    /// Removes a submission that needs no job any more.
+    pub(crate) fn forget(&self, id: SubmissionId) {
+        self.core.lock().record_judged(id);
     }
 
     /// Records that the jobs of these submissions are queued.
@@ -106,14 +101,19 @@ impl Turns {
         self.core.lock().waiting_counts()
     }
 
+    /// See [`DeferredJobs::record_depth`].
+    pub(crate) fn record_depth(&self, queue: JobQueue, ready: usize, slots: usize) -> QueueLoad {
+        self.core.lock().record_depth(queue, ready, slots)
+    }
+
     /// Chooses the submissions to release; see [`DeferredJobs::take_next_batch`].
     pub(crate) fn choose(
         &self,
         queue: JobQueue,
-        capacity: QueueCapacity,
-        may: impl Fn(&JobMetadata) -> bool,
+        places: usize,
+        is_paused: impl Fn(&JobMetadata) -> bool,
     ) -> Vec<(SubmissionId, JobMetadata)> {
-        self.core.lock().take_next_batch(queue, capacity, may)
+        self.core.lock().take_next_batch(queue, places, is_paused)
     }
 
     /// Puts back a chosen submission whose job could not be published.

@@ -1,6 +1,7 @@
 //! The test harness: a running server, HTTP and WebSocket clients, and problem packages.
 
 pub(crate) mod backends;
+pub(crate) mod blocking;
 pub(crate) mod dated;
 pub(crate) mod disk;
 pub(crate) mod environments;

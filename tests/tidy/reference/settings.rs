@@ -19,7 +19,6 @@ const SOURCES: &[&str] = &[
     "config/src/warm.rs",
     "config/src/cluster.rs",
     "actors/src/admission/config.rs",
-    "actors/src/admission/fairness.rs",
     "actors/src/admission/quota.rs",
     "actors/src/admission/shedding.rs",
     "actors/src/admission/token_bucket.rs",

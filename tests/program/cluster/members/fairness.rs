@@ -19,10 +19,8 @@ const FLOOD: Duration = Duration::from_secs(20);
 /// would take minutes.
 const P95: Duration = Duration::from_secs(10);
 
-/// How far the flooder exceeds its share when admission accepts everything.
+/// How many submissions the flooder sends when admission accepts everything.
 const SURPLUS: usize = 200;
-/// The flooder's share is a tenth of this buffer.
-const BUFFER: &str = "admission.fairness.buffer=60";
 
 /// Submits as one user without pausing, to all gateways in turn.
 fn flood(gateways: &[&Member], end: &AtomicBool) -> Vec<Reply> {
@@ -105,11 +103,10 @@ fn a_flooding_tenant_is_throttled_and_others_get_timely_verdicts() {
     fixture.all_agree(&gateways, &taken);
 }
 
-/// Starts a gateway with practically unlimited token buckets and small fair shares.
+/// Starts a gateway with practically unlimited token buckets.
 fn generous(fixture: &Fixture, name: &str) -> Member {
     let mut start = fixture.member("gateway", name);
     for key in [
-        BUFFER,
         "admission.user_bucket.burst=1000000",
         "admission.user_bucket.refill_per_second=1000000",
     ] {
@@ -140,7 +137,7 @@ fn timely(gateway: &Member, user: &str, mark: &str) -> (Acknowledged, Duration) 
 /// Admission accepts everything here. The other users are protected because the flooder's surplus
 /// gets no jobs until its turn.
 #[test]
-fn jobs_above_the_share_of_a_tenant_are_deferred() {
+fn jobs_of_a_flood_are_deferred_until_their_turn() {
     panic_after_start("deferred-jobs");
     let _row = row(
         29,
@@ -165,7 +162,7 @@ fn jobs_above_the_share_of_a_tenant_are_deferred() {
         let queue = fixture.topology.job_queue("container", "normal");
         fixture.wire().ready(&queue).unwrap()
     };
-    assert!(ready() <= 12, "{} jobs of a share of 6", ready());
+    assert!(ready() <= 12, "{} jobs are queued", ready());
     // Deferred submissions survive a crash, and the other gateway knows them too.
     first.kill();
     let host = fixture.judgehost("j1");

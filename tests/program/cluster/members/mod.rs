@@ -51,6 +51,7 @@ mod tasks;
 mod tls;
 mod toolchains;
 mod transfers;
+mod turns;
 mod unlike;
 mod uploads;
 mod versions;

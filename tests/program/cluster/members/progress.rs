@@ -1,11 +1,11 @@
-//! Clients see the same progress and the same turns at every gateway as on one server.
+//! Clients see the same progress at every gateway as on one server.
 
 use serde_json::json;
 
-use super::looks::{submit_as, view};
+use super::looks::view;
 use super::socket::Socket;
 use crate::cluster::fixture::client::Program;
-use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, verdict};
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
 use crate::common::http::post;
 use crate::common::waiting::within;
 
@@ -52,27 +52,4 @@ fn polling_and_a_late_subscriber_get_the_progress_so_far_at_every_gateway() {
             "{kinds}"
         );
     }
-}
-
-#[test]
-fn a_lone_submission_waits_for_few_of_the_many_that_came_before() {
-    let fixture = Fixture::new();
-    let gateway = fixture.gateway("g1");
-    let one_slot = "pools.container.max_concurrent=1";
-    let host = fixture.start(fixture.member("judgehost", "j1").set(one_slot));
-    host.ready();
-    let submit = |user, mark: &str| submit_as(&gateway, user, &Program::asleep(mark, 0.7)).id();
-    // A judgehost pulls further jobs while it fetches a package, and none can overtake those.
-    let fetching = submit("eager", "fetching");
-    assert_eq!(verdict(&gateway, &fetching, WAIT_TIMEOUT), "AC");
-    let many = Vec::from_iter((0..9).map(|number| submit("eager", &number.to_string())));
-    let lone = submit("patient", "lone");
-    for id in many.iter().chain([&lone]) {
-        assert_eq!(verdict(&gateway, id, WAIT_TIMEOUT), "AC");
-    }
-    let time = |id: &str, field: &str| view(&gateway, id)[field].as_str().unwrap().to_owned();
-    let waiting = time(&lone, "receivedAt")..time(&lone, "startedAt");
-    let starts = Vec::from_iter(many.iter().map(|id| time(id, "startedAt")));
-    let ahead = starts.iter().filter(|start| waiting.contains(*start));
-    assert!(ahead.count() <= 3, "{waiting:?}: {starts:?}");
 }
