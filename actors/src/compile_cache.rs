@@ -22,6 +22,7 @@ use sandboxes::languages::{
 };
 use sandboxes::sandbox::BackendError;
 use store::disk_space;
+use tokio::sync::watch;
 use tokio::task::JoinError;
 
 use self::disk::DiskCache;
@@ -95,6 +96,8 @@ pub struct CompileCache {
     /// Keeps recent compile errors alive, so that requests reuse them until they expire.
     refused: Arc<Mutex<Refused>>,
     warm: Option<Arc<WarmCompilers>>,
+    /// Has a subscriber for each program that finds no space even after an eviction.
+    waiting_for_space: watch::Sender<()>,
 }
 
 impl CompileCache {
@@ -108,6 +111,7 @@ impl CompileCache {
             flights: Arc::default(),
             refused: Arc::default(),
             warm: None,
+            waiting_for_space: watch::Sender::default(),
         })
     }
 
@@ -121,6 +125,12 @@ impl CompileCache {
     #[must_use]
     pub fn entry_count_and_bytes(&self) -> (usize, u64) {
         self.disk.size()
+    }
+
+    /// Whether a compiled program waits for disk space.
+    #[must_use]
+    pub fn is_waiting_for_space(&self) -> bool {
+        self.waiting_for_space.receiver_count() > 0
     }
 
     /// Compiles `sources`, or returns the cached program for the same sources and toolchain.
@@ -270,6 +280,8 @@ impl CompileCache {
     async fn keep(&self, key: String, compiled: CompiledProgram) -> Result<Artifact, BuildError> {
         let key = Arc::new(key);
         let compiled = Arc::new(compiled);
+        let mut has_evicted = false;
+        let mut _waiting = None;
         loop {
             let disk = Arc::clone(&self.disk);
             let key = key.clone();
@@ -279,6 +291,9 @@ impl CompileCache {
                     tracing::warn!(
                         "the disk is full; waiting for space to store a compiled program"
                     );
+                    if std::mem::replace(&mut has_evicted, true) {
+                        _waiting = Some(self.waiting_for_space.subscribe());
+                    }
                     if let Some(warm) = &self.warm {
                         warm.clear_preambles();
                     }

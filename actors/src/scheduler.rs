@@ -64,6 +64,14 @@ struct Running {
     abandoned: bool,
 }
 
+impl Running {
+    fn abandon(&mut self) {
+        self.abandoned = true;
+        // A judge whose mailbox is full or gone is ending anyway.
+        let _ = self.judge.try_send(AbandonJudgement);
+    }
+}
+
 /// Counts of job outcomes since startup.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct JobCounts {
@@ -102,6 +110,11 @@ pub struct Drain {
     /// How long running judgements may take to end.
     pub deadline: Duration,
 }
+
+/// Stops these judgements without a verdict, because the job source has given them to others.
+#[derive(Clone, Debug, Message)]
+#[rtype(result = "()")]
+pub struct AbandonJudgements(pub Vec<JudgementId>);
 
 /// Reports a cancellation from the event log. Stops the judgement if it is running, and drops its
 /// job if that arrives later. Returns whether it was running.
@@ -391,14 +404,20 @@ impl Handler<Drain> for Scheduler {
         draining.done.push(done);
         self.env.pools.close();
         ctx.run_later(message.deadline, |scheduler, _| {
-            for running in scheduler.running.values_mut() {
-                running.abandoned = true;
-                // A judge whose mailbox is full or gone is ending anyway.
-                let _ = running.judge.try_send(AbandonJudgement);
-            }
+            scheduler.running.values_mut().for_each(Running::abandon);
         });
         self.finish_draining();
         Box::pin(async move { report.await.unwrap_or_default() })
+    }
+}
+
+impl Handler<AbandonJudgements> for Scheduler {
+    type Result = ();
+
+    fn handle(&mut self, message: AbandonJudgements, _: &mut Self::Context) {
+        let all = self.running.values_mut();
+        all.filter(|running| message.0.contains(&running.job.judgement))
+            .for_each(Running::abandon);
     }
 }
 

@@ -8,8 +8,11 @@
 //! - A broker outage never loses a verdict.
 //! - A failing host accepts no more jobs and reports why.
 //! - A job that cannot be started here is passed on rather than failed.
+//! - A host that stops or is sick gives its jobs back, which counts against none of them.
 
 mod connection;
+mod disk_watch;
+mod giving_back;
 mod jobs;
 mod link;
 mod local_content;
@@ -23,8 +26,9 @@ mod receiving;
 mod shared;
 
 pub use connection::run;
+pub use disk_watch::DiskWatch;
 pub use jobs::{AmqpJobs, JudgehostDependencies};
 pub use local_content::{LocalContent, NoLocalContent};
 pub use log::HostLog;
 pub use prefetching::prefetch;
-pub use shared::{CapabilityCheck, SelfTest, ToolchainDifferenceCheck};
+pub use shared::{CapabilityCheck, DeadlineCheck, SelfTest, ToolchainDifferenceCheck};

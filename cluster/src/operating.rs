@@ -14,7 +14,7 @@ mod secrets;
 mod self_check;
 mod status;
 
-pub use clocks::ClockOffsetSamples;
+pub use clocks::{ClockOffsetSamples, GatewayClock};
 pub use faults::{Fault, FaultKind, SILENCE_THRESHOLD_MS};
 pub use pauses::AnnouncedPause;
 pub use secrets::{SecretCheck, SecretKind};

@@ -17,6 +17,7 @@ pub mod outbox;
 pub mod passing;
 pub mod presence;
 pub mod replica;
+pub mod sickness;
 pub mod sweeper;
 pub mod waking;
 pub mod window;

@@ -91,6 +91,7 @@ impl NoopHost {
             lacks: Arc::new(|_, _| None),
             differences: Arc::new(|_, _| Vec::new()),
             has_language: Arc::new(|_, _| true),
+            has_passed: Arc::new(|_| false),
             self_test: Arc::new(|| Box::pin(std::future::ready(Ok(())))),
             faults: Faults::off(),
         });

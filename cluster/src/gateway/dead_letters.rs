@@ -1,10 +1,11 @@
 //! Handles dead letters, which are jobs that no judgehost judged. A job that a judgehost could not
 //! start goes to another judgehost, or is requeued later. A job that has used up its deliveries
 //! ends as a judge error. A run that was stopped after its first turn is requeued in its turn.
+//! A job that a judgehost gave back is requeued at once.
 //!
 //! **Invariants**: a job is never failed while a judgehost is working on it. The sweeper ignores
 //! jobs that are held here. A job that a judgehost passes on counts only if its submission was
-//! accepted.
+//! accepted. A gateway that is behind or cannot write holds no job.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,10 +19,10 @@ use lapin::message::Delivery;
 use lapin::options::{BasicAckOptions, BasicConsumeOptions, BasicNackOptions, BasicQosOptions};
 use lapin::types::FieldTable;
 
-use super::leader::can_lead;
+use super::leader::{await_can_lead, can_lead};
 use super::members::FORGET_AFTER;
 use super::restarts::Restarts;
-use super::sweeping::publish_end;
+use super::sweeping::{is_pending, publish_end};
 use super::{ClusterLanguages, Members};
 use crate::broker::start_consumer;
 use crate::messages::{
@@ -55,6 +56,7 @@ const UNKNOWN_FOR: Millis = 300_000;
 pub(super) async fn run(shared: &Arc<Shared>, members: &Members, languages: &ClusterLanguages) {
     let restarts = Restarts::default();
     loop {
+        await_can_lead(shared, true).await;
         let connection = shared.broker.shared_connection().await;
         if let Err(error) = consume(shared, members, languages, &restarts, &connection).await {
             tracing::debug!(%error, "lost the connection to the dead-letter queue");
@@ -85,8 +87,10 @@ async fn consume(
     let none = FieldTable::default();
     let mut dead = start_consumer(&channel, &queue, options, none).await?;
     let mut handling = FuturesUnordered::new();
+    let mut unable = std::pin::pin!(await_can_lead(shared, false));
     loop {
         tokio::select! {
+            () = &mut unable => return channel.close(200, "".into()).await,
             delivery = dead.next() => {
                 let Some(delivery) = delivery else { return Ok(()) };
                 handling.push(settle(shared, members, languages, restarts, delivery?));
@@ -146,6 +150,11 @@ async fn handle(
         }
     }
     match known(shared, &envelope).await {
+        Known::Accepted if passed.is_given_back => {
+            if is_pending(&shared.store, judgement) {
+                hand_over(shared, judgement, *envelope, passed).await;
+            }
+        }
         Known::Accepted if passed.is_paused => resume(shared, judgement, *envelope, passed).await,
         Known::Accepted if passed.is_stopped => {
             restart(shared, members, restarts, judgement, *envelope, passed).await;
@@ -273,8 +282,8 @@ async fn find_another(
     let mut resting = HeldDeadLetter::new(passed, shared.now());
     while !shared.store.has_verdict(judgement).unwrap_or(false) {
         let pool = (shared.route)(envelope.without_files()).pool;
-        let unable = &resting.passed.unable;
-        let (mut who, has_language) = members.who_judges(pool, &language, unable);
+        let excluded = resting.passed.excluded_hosts();
+        let (mut who, has_language) = members.who_judges(pool, &language, &excluded);
         let table = languages.table();
         if table.is_away(language.as_str()) {
             // A judgehost that passed the job on may be the next to get the language.
@@ -316,12 +325,15 @@ async fn hand_over(
     let own_queue = JobQueue::of(pool, envelope.without_files());
     let is_stopped = std::mem::take(&mut passed.is_stopped);
     passed.is_restarted |= is_stopped;
+    let is_given_back = std::mem::take(&mut passed.is_given_back);
     let priority = match passed.lack {
         // The run was stopped so that the others in its queue go first.
         _ if is_stopped => own_queue.priority,
         // The job has already waited its turn. At the end of its queue it would wait again for each
         // host that cannot judge it.
         MissingResource::Ability => Priority::High,
+        _ if is_given_back => Priority::High,
+        MissingResource::Content if !passed.missed_by.is_empty() => Priority::High,
         // The requested package version may be gone for good, but every gateway has the current
         // one.
         MissingResource::Content | MissingResource::Gone => {
@@ -338,7 +350,7 @@ async fn hand_over(
         SourceQueue::Quarantine => shared.topology.quarantine_queue(pool.name()),
     };
     let wake = WakeNotice {
-        unable: passed.unable.clone(),
+        unable: passed.excluded_hosts(),
         ..WakeNotice::of(&envelope)
     };
     let message = Message {

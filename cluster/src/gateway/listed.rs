@@ -55,7 +55,7 @@ impl Announcement {
     /// Whether this is a judgehost that jobs may wait for. One that is stopping counts until it is
     /// forgotten, so that a quick restart changes nothing.
     pub(super) fn is_in_service(&self) -> bool {
-        self.role == Role::Judgehost && !self.status.drained && self.unfit.is_none()
+        self.role == Role::Judgehost && !self.status.drained && self.is_healthy()
     }
 
     pub(super) fn version_of(&self, language: &str) -> Option<&String> {

@@ -39,6 +39,7 @@ fn announcement(role: Role, name: &str) -> Announcement {
         load: 0.0,
         draining: false,
         unfit: None,
+        sick: None,
         calibration: None,
         memory: Vec::new(),
         inventory: None,

@@ -14,7 +14,7 @@ use supervision::clock::Clock;
 use tokio::sync::watch;
 
 use super::AnnouncedToolchain;
-use crate::operating::{MemberStatus, SelfCheckResults};
+use crate::operating::{MemberStatus, SILENCE_THRESHOLD_MS, SelfCheckResults};
 use crate::protocol::ForeignMember;
 use crate::rules::Millis;
 use crate::rules::passing::HostAvailability;
@@ -114,6 +114,9 @@ pub struct Announcement {
     /// Judgehosts only: the reason why it accepts no work, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unfit: Option<String>,
+    /// Why it leaves its work to other members until it has recovered, such as a full disk.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sick: Option<String>,
     /// Judgehosts only: the time of its calibration program.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub calibration: Option<Calibration>,
@@ -123,6 +126,12 @@ pub struct Announcement {
 }
 
 impl Announcement {
+    /// Whether it is neither unfit nor sick.
+    #[must_use]
+    pub fn is_healthy(&self) -> bool {
+        self.unfit.is_none() && self.sick.is_none()
+    }
+
     /// Returns all judgements that the process runs or holds.
     pub(super) fn at(&self) -> impl Iterator<Item = &JudgementId> {
         self.running.iter().chain(&self.resting)
@@ -184,7 +193,7 @@ impl Members {
     }
 
     /// Returns the time on the clock of this process.
-    pub(super) fn wall_now(&self) -> Timestamp {
+    pub(crate) fn wall_now(&self) -> Timestamp {
         self.clock.now()
     }
 
@@ -353,7 +362,7 @@ impl Members {
             if member.role != Role::Judgehost || !could {
                 return;
             }
-            if speaks && !state.draining && state.unfit.is_none() {
+            if speaks && !state.draining && state.is_healthy() {
                 who = HostAvailability::Now;
             } else if speaks || state.testing {
                 who = who.max(HostAvailability::Later);
@@ -376,7 +385,7 @@ impl Members {
         let mut slots = 0;
         self.for_each_member(|member| {
             let state = member.state;
-            let takes = member.role == Role::Judgehost && !state.draining && state.unfit.is_none();
+            let takes = member.role == Role::Judgehost && !state.draining && state.is_healthy();
             if takes && state.serves.contains(&kind) {
                 slots += state.slots.max(1);
             }
@@ -416,6 +425,18 @@ impl Members {
         let mut count = 0;
         self.for_each_member(|member| count += usize::from(member.role == Role::Gateway));
         count.max(1)
+    }
+
+    /// Returns whether a gateway with another name is ready and accepts submissions.
+    #[must_use]
+    pub fn has_other_accepting_gateway(&self, name: &str) -> bool {
+        let mut found = false;
+        self.for_each_member(|member| {
+            let is_other = member.role == Role::Gateway && member.name != name;
+            let accepts = member.state.status.not_ready.is_none() && member.state.is_healthy();
+            found |= is_other && accepts && member.silent_ms < SILENCE_THRESHOLD_MS;
+        });
+        found
     }
 
     /// Returns whether the named gateway is live.

@@ -189,7 +189,8 @@ impl Relay<'_> {
             if host.role == Role::Judgehost
                 && host.serves.contains(&queue.pool)
                 && host.broken.iter().all(|broken| broken.0 != queue.pool)
-                && !(host.draining || host.unfit.is_some() || wake.unable.contains(member.name))
+                && host.is_healthy()
+                && !(host.draining || wake.unable.contains(member.name))
                 && language.is_none_or(|id| host.languages.iter().any(|offered| offered == id))
             {
                 hosts.push(WakeCandidate {

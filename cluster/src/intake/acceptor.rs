@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use judging::ids::TenantId;
+use judging::ids::{TenantId, Timestamp};
 
 use super::{ProblemDetails, ResultPayload, SubmissionRequest};
 
@@ -51,6 +51,11 @@ pub trait Acceptor: Send + Sync {
     /// Whether this gateway can accept requests. If not, the intake leaves them to other gateways.
     fn is_open(&self) -> bool {
         true
+    }
+
+    /// Whether a request's time of expiry is over.
+    fn has_passed(&self, time: Timestamp) -> bool {
+        time <= supervision::clock::wall_now()
     }
 
     /// Whether this request was accepted earlier. If so, it is passed on even after it has expired,

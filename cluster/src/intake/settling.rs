@@ -98,7 +98,9 @@ impl Shared {
     ) -> Settled {
         let mut waits = None;
         loop {
-            let is_late = request.expires_at.is_some_and(|at| at <= wall_now());
+            let is_late = request
+                .expires_at
+                .is_some_and(|at| self.acceptor.has_passed(at));
             if is_late && !self.acceptor.knows(request) {
                 let problem = ProblemDetails::new(
                     Code::Expired,

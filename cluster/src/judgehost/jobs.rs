@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use actors::job_source::{Job, JobSource, QueueDepth};
@@ -22,10 +23,11 @@ use super::outbox::Outbox;
 use super::passing::PreparingGuard;
 use super::pull::fetch;
 use super::shared::{
-    CapabilityCheck, HasLanguage, Place, SelfTest, Shared, ToolchainDifferenceCheck,
+    CapabilityCheck, DeadlineCheck, HasLanguage, Place, SelfTest, Shared, ToolchainDifferenceCheck,
 };
 use crate::broker::Broker;
 use crate::publisher::Publisher;
+use crate::rules::sickness::Sickness;
 use crate::topology::{JobQueue, Topology};
 use crate::transfer::TransferClient;
 
@@ -57,6 +59,8 @@ pub struct JudgehostDependencies {
     pub differences: ToolchainDifferenceCheck,
     /// Tells from the notice of a job whether to pull it at once.
     pub has_language: HasLanguage,
+    /// Tells whether a job has expired.
+    pub has_passed: DeadlineCheck,
     /// Tests whether this host can judge.
     pub self_test: SelfTest,
     /// Injected faults, for tests.
@@ -98,11 +102,13 @@ impl AmqpJobs {
             lacks: parts.lacks,
             differences: parts.differences,
             has_language: parts.has_language,
+            has_passed: parts.has_passed,
             self_test: parts.self_test,
             faults: parts.faults,
             wake: Arc::default(),
             upcoming: watch::Sender::default(),
-            stopping: watch::Sender::new(false),
+            stopping: AtomicBool::new(false),
+            work_ended: Notify::new(),
             state: Mutex::default(),
             runtime: Handle::current(),
             settlements: watch::Sender::new(()),
@@ -133,6 +139,24 @@ impl AmqpJobs {
         state.health.unfit_reason().map(ToString::to_string)
     }
 
+    /// Returns why this host leaves its work to others, if it does.
+    #[must_use]
+    pub fn sickness(&self) -> Option<Sickness> {
+        self.shared.state.lock().sickness.reason()
+    }
+
+    /// Returns whether a download has failed or was slow since the last call.
+    pub(crate) fn take_download_trouble(&self) -> bool {
+        std::mem::take(&mut self.shared.state.lock().has_download_trouble)
+    }
+
+    /// Records whether this host is cut off from the gateways' listeners. The jobs that have their
+    /// files are still judged.
+    pub(crate) fn set_cut_off(&self, is_cut_off: bool) {
+        self.shared
+            .change_sickness(|known| known.is_cut_off = is_cut_off);
+    }
+
     /// Records the result of a self-test.
     pub fn record_self_test(&self, outcome: Result<(), String>) {
         self.shared.state.lock().health.record_self_test(outcome);
@@ -152,11 +176,12 @@ impl AmqpJobs {
         self.shared.state.lock().problem_pauses = pauses;
     }
 
-    /// Stops pulling and requeues the jobs that have not started, so that other hosts need not wait
-    /// for this one to exit.
+    /// Stops pulling and gives back the jobs that have not started, so that other hosts need not
+    /// wait for this one to exit.
     pub fn stop_pulling(&self) {
-        self.shared.stopping.send_replace(true);
-        self.shared.requeue_unstarted();
+        self.shared.stopping.store(true, Ordering::SeqCst);
+        self.shared.work_ended.notify_waiters();
+        self.shared.give_back_unstarted();
     }
 
     /// Waits until the broker has received every verdict and acknowledgement. Call this after
@@ -209,7 +234,7 @@ impl JobSource for AmqpJobs {
             .unstarted
             .iter()
             .filter(|(pool, _)| pools.contains(pool));
-        if self.shared.is_stopping() || !state.health.may_pull() || state.link.is_none() {
+        if self.shared.is_stopping() || !state.may_pull() || state.link.is_none() {
             return unstarted.count();
         }
         unstarted.count() + state.ready_of(pools)
@@ -264,14 +289,18 @@ impl JobSource for AmqpJobs {
         let Some(held) = state.held.remove(&job.judgement) else {
             return;
         };
-        if job.attempt > held.attempt {
+        let has_failed = job.attempt > held.attempt;
+        if has_failed {
             let id = job.judgement.submission;
             state
                 .health
                 .record_failure(id, "an attempt to judge failed here");
         }
         drop(state);
-        self.shared.requeue(held.acker);
+        match has_failed {
+            true => self.shared.requeue(held.acker),
+            false => self.shared.give_back_held(job.judgement, held),
+        }
         self.shared.wake.notify_one();
     }
 

@@ -38,6 +38,8 @@ struct State {
     in_flight: HashSet<Name>,
     /// When the oldest confirmed verdict in the file was confirmed.
     confirmed_since: Option<Instant>,
+    /// Whether a write has failed since the file was last replaced.
+    has_failed: bool,
     core: rules::outbox::Outbox<Name>,
     waiting: HashMap<Name, Vec<ReceiptSender>>,
 }
@@ -81,6 +83,7 @@ impl Outbox {
                 written: file.names().collect(),
                 in_flight: HashSet::new(),
                 confirmed_since: None,
+                has_failed: false,
                 core,
                 waiting: HashMap::new(),
             })),
@@ -133,13 +136,30 @@ impl Outbox {
 
     /// Removes the confirmed verdicts from the file if one is at least `max_age` old. Blocks.
     pub(super) fn compact(&self, max_age: Duration) -> std::io::Result<()> {
-        let mut file = self.file.lock();
         let since = self.state.lock().confirmed_since;
-        if since.is_some_and(|since| since.elapsed() >= max_age) {
-            file.compact()?;
-            let mut state = self.state.lock();
-            (state.written, state.confirmed_since) = (file.names().collect(), None);
+        match since.is_some_and(|since| since.elapsed() >= max_age) {
+            true => self.replace_file(),
+            false => Ok(()),
         }
+    }
+
+    /// Replaces the file if a write to it has failed. Blocks, also while another write is stalled.
+    pub(super) fn repair(&self) -> std::io::Result<()> {
+        drop(self.file.lock());
+        let has_failed = self.state.lock().has_failed;
+        match has_failed {
+            true => self.replace_file(),
+            false => Ok(()),
+        }
+    }
+
+    fn replace_file(&self) -> std::io::Result<()> {
+        let mut file = self.file.lock();
+        file.compact()?;
+        let mut state = self.state.lock();
+        state.written = file.names().collect();
+        state.confirmed_since = None;
+        state.has_failed = false;
         Ok(())
     }
 
@@ -217,6 +237,7 @@ impl Outbox {
         if let Err(error) = file.made(id, &message.body) {
             // If this process ends before the confirm, the job is judged again.
             tracing::warn!(judgement = %id.judgement, %error, "failed to store a verdict; sending it anyway");
+            self.state.lock().has_failed = true;
         } else {
             let mut state = self.state.lock();
             state.unwritten.remove(&id);
@@ -231,6 +252,7 @@ impl Outbox {
         let count = file.names().len();
         if let Err(error) = file.confirmed(id) {
             tracing::warn!(judgement = %id.judgement, %error, "failed to mark a verdict as confirmed; it will be published again");
+            self.state.lock().has_failed = true;
         }
         let mut state = self.state.lock();
         state.confirmed_since.get_or_insert_with(Instant::now);

@@ -35,7 +35,7 @@ const MAX_HOLD: Duration = Duration::from_secs(1200);
 /// the guard is dropped, so that it is not considered lost.
 pub(super) struct PreparingGuard {
     shared: Arc<Shared>,
-    judgement: JudgementId,
+    pub(super) judgement: JudgementId,
 }
 
 impl PreparingGuard {

@@ -60,7 +60,7 @@ pub(super) async fn fetch(shared: &Arc<Shared>, pools: &[PoolKind]) {
 fn ready_link(shared: &Shared, pools: &[PoolKind]) -> Option<Arc<Link>> {
     let state = shared.state.lock();
     let unstarted = state.unstarted.iter().any(|(pool, _)| pools.contains(pool));
-    if unstarted || state.is_paused || shared.is_stopping() || !state.health.may_pull() {
+    if unstarted || state.is_paused || shared.is_stopping() || !state.may_pull() {
         return None;
     }
     state.link.clone()

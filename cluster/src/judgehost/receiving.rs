@@ -1,6 +1,7 @@
 //! Turns a delivery into a job that is ready to run: parses it, checks whether this host has
 //! already judged it, and fetches the files that it needs.
 
+use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -28,6 +29,8 @@ use crate::transfer::TransferError;
 
 /// Timeout for preparing a job. The broker requeues a delivery after half an hour.
 const FETCHING: Duration = Duration::from_secs(1200);
+/// While preparing takes longer, the host checks that it reaches a gateway at all.
+const SLOW_DOWNLOAD: Duration = Duration::from_secs(1);
 
 /// Processes a delivery. Its job becomes ready to run, or the delivery is settled.
 pub(super) async fn receive(
@@ -73,7 +76,7 @@ pub(super) async fn receive(
     if envelope
         .metadata
         .expires_at
-        .is_some_and(|at| at < shared.clock.now())
+        .is_some_and(&*shared.has_passed)
     {
         return expire(shared, name, envelope, delivery.acker);
     }
@@ -124,16 +127,21 @@ impl Arrived {
     }
 
     /// Makes the job ready to run, or passes it on.
-    async fn get_ready(self, shared: &Shared) {
+    async fn get_ready(self, shared: &Arc<Shared>) {
         let judgement = self.name.judgement;
-        if self.passed.is_too_large_for(&shared.name) {
+        if let Some(lack) = self.passed.known_lack_of(&shared.name) {
             let why = self.passed.why.clone();
-            let lacking = (MissingResource::Ability, why.as_str());
+            let lacking = (lack, why.as_str());
             return shared.pass_on(self.guard, &self.envelope, self.passed, lacking, self.acker);
         }
         let prepared = tokio::select! {
-            prepared = prepared(shared, self.name, &self.envelope) => prepared,
-            () = shared.stopped() => return shared.requeue(self.acker),
+            biased;
+            () = shared.until_unable() => None,
+            prepared = prepared(shared, self.name, &self.envelope) => Some(prepared),
+            never = report_slowness(shared) => match never {},
+        };
+        let Some(prepared) = prepared else {
+            return shared.give_back(self.guard, &self.envelope, self.passed, self.acker);
         };
         match prepared {
             Ok((submission, package)) => {
@@ -167,17 +175,26 @@ impl Arrived {
                 let older = shared.state.lock().hold(job, held);
                 older.into_iter().for_each(|one| shared.acknowledge(one));
                 if shared.is_stopping() {
-                    shared.requeue_unstarted();
+                    shared.give_back_unstarted();
                 }
             }
             Err((lack, why)) => {
                 if lack == MissingResource::Content {
-                    shared.state.lock().health.record_failed_download();
+                    let mut state = shared.state.lock();
+                    state.health.record_failed_download();
+                    state.has_download_trouble = true;
                 }
                 let lacking = (lack, why.as_str());
                 shared.pass_on(self.guard, &self.envelope, self.passed, lacking, self.acker);
             }
         }
+    }
+}
+
+async fn report_slowness(shared: &Shared) -> Infallible {
+    loop {
+        tokio::time::sleep(SLOW_DOWNLOAD).await;
+        shared.state.lock().has_download_trouble = true;
     }
 }
 
@@ -240,7 +257,7 @@ type Lacking = (MissingResource, String);
 /// Fetches everything that judging needs beyond the message, or returns why the job cannot start
 /// here.
 async fn prepared(
-    shared: &Shared,
+    shared: &Arc<Shared>,
     name: Name,
     envelope: &Envelope,
 ) -> Result<(Submission, Option<Arc<ProblemPackage>>), Lacking> {
@@ -276,7 +293,7 @@ const NOWHERE: &str = "it is not available locally, and fetching it requires clu
 
 /// Returns the package version that the job names, from local storage or from a gateway.
 async fn package(
-    shared: &Shared,
+    shared: &Arc<Shared>,
     envelope: &Envelope,
 ) -> Result<Option<Arc<ProblemPackage>>, Lacking> {
     if envelope.without_files().is_standalone_run() {
@@ -306,7 +323,9 @@ async fn package(
     };
     let transfer = shared.transfer.as_ref().ok_or_else(nowhere)?;
     let mut package = transfer.package(problem, hash).await;
-    while matches!(package, Err(TransferError::Full { .. })) && shelf.close_idle() {
+    while let Err(error) = &package
+        && make_room(shared, error).await
+    {
         package = transfer.package(problem, hash).await;
     }
     let package = package.map_err(|error| lacking(&error))?;
@@ -319,6 +338,19 @@ async fn package(
         installed.map(Some).ok_or_else(gone)
     });
     installed.await.map_err(aborted)?.map_err(broken)
+}
+
+/// Frees what a download has lacked, if that was space. Returns whether to try it again.
+async fn make_room(shared: &Arc<Shared>, error: &TransferError) -> bool {
+    match error {
+        TransferError::Full { .. } => shared.shelf.close_idle(),
+        TransferError::Disk { source, .. } if store::disk_space::is_disk_full(source) => {
+            let shared = Arc::clone(shared);
+            let evicted = supervision::blocking(move || shared.evict_packages());
+            evicted.await.unwrap_or(false)
+        }
+        _ => false,
+    }
 }
 
 /// Returns the submission with all its files.

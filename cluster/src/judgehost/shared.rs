@@ -7,11 +7,12 @@
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use actors::job_source::Job;
 use actors::pool::PoolKind;
 use futures_util::future::BoxFuture;
-use judging::ids::JudgementId;
+use judging::ids::{JudgementId, Timestamp};
 use judging::packages::ProblemPackage;
 use judging::submissions::Priority;
 use judging::submissions::Submission;
@@ -36,6 +37,7 @@ use crate::rules::delivery::{
 };
 use crate::rules::host_health::HostHealth;
 use crate::rules::passing::PassingHistory;
+use crate::rules::sickness::HostSickness;
 use crate::topology::{JobQueue, Topology};
 use crate::transfer::TransferClient;
 
@@ -51,6 +53,9 @@ pub type ToolchainDifferenceCheck =
 
 /// Whether this host may have a language for the jobs of a pool.
 pub(super) type HasLanguage = Arc<dyn Fn(PoolKind, &str) -> bool + Send + Sync>;
+
+/// Whether a time that a gateway or a producer has named is over.
+pub type DeadlineCheck = Arc<dyn Fn(Timestamp) -> bool + Send + Sync>;
 
 /// Tests whether this host can judge.
 pub type SelfTest = Arc<dyn Fn() -> BoxFuture<'static, Result<(), String>> + Send + Sync>;
@@ -101,6 +106,9 @@ pub(super) struct State {
     /// Judgements that hold no slot: their package is being fetched, or they are being passed on.
     pub(super) preparing: Vec<JudgementId>,
     pub(super) health: HostHealth,
+    pub(super) sickness: HostSickness,
+    /// Whether a download has failed or was slow since the last look at the gateways' listeners.
+    pub(super) has_download_trouble: bool,
     /// Whether the host pulls no jobs, for example because it is drained.
     pub(super) is_paused: bool,
     /// The pauses of judging that the gateways have announced.
@@ -125,12 +133,15 @@ pub(super) struct Shared {
     pub(super) lacks: CapabilityCheck,
     pub(super) differences: ToolchainDifferenceCheck,
     pub(super) has_language: HasLanguage,
+    pub(super) has_passed: DeadlineCheck,
     pub(super) self_test: SelfTest,
     pub(super) faults: Faults,
     pub(super) wake: Arc<Notify>,
     pub(super) upcoming: watch::Sender<UpcomingPackages>,
     /// Whether the host is shutting down and accepts no more jobs.
-    pub(super) stopping: watch::Sender<bool>,
+    pub(super) stopping: AtomicBool,
+    /// Notified when the host may have become unable to start jobs.
+    pub(super) work_ended: Notify,
     pub(super) state: Mutex<State>,
     /// The runtime that sends acknowledgements.
     pub(super) runtime: Handle,
@@ -139,6 +150,11 @@ pub(super) struct Shared {
 }
 
 impl State {
+    /// Whether the host is well enough to take a job.
+    pub(super) fn may_pull(&self) -> bool {
+        self.health.may_pull() && self.sickness.reason().is_none()
+    }
+
     /// Counts the busy slots, for choosing the next pull.
     pub(super) fn slots(&self, total: usize) -> HostSlotUsage {
         let busy = || self.held.values().filter(|held| !held.leaving);
@@ -237,7 +253,7 @@ impl Shared {
         });
     }
 
-    /// Returns a delivery to its queue.
+    /// Returns a delivery to its queue, which counts as a failed attempt.
     pub(super) fn requeue(&self, acker: Acker) {
         self.settle_later(async move {
             // From RabbitMQ 4.3 on, a reject counts against the delivery limit but a nack does not.
@@ -249,26 +265,7 @@ impl Shared {
     }
 
     pub(super) fn is_stopping(&self) -> bool {
-        *self.stopping.borrow()
-    }
-
-    /// Waits until the host starts shutting down.
-    pub(super) async fn stopped(&self) {
-        let mut stopping = self.stopping.subscribe();
-        // The sender lives as long as this, so waiting cannot fail.
-        let _ = stopping.wait_for(|stopping| *stopping).await;
-    }
-
-    /// Requeues the jobs that have not started.
-    pub(super) fn requeue_unstarted(&self) {
-        let mut state = self.state.lock();
-        let jobs: Vec<_> = state.unstarted.drain(..).collect();
-        let held: Vec<_> = jobs
-            .iter()
-            .filter_map(|(_, job)| state.held.remove(&job.judgement))
-            .collect();
-        drop(state);
-        held.into_iter().for_each(|held| self.requeue(held.acker));
+        self.stopping.load(Ordering::SeqCst)
     }
 
     /// Rejects an invalid delivery, so that the broker dead-letters it.

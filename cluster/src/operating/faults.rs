@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::MemberStatus;
+use super::clocks::MAX_CLOCK_DIFFERENCE_MS;
 use crate::gateway::{Announcement, Members};
 use crate::rules::Millis;
 use crate::rules::presence::Role;
@@ -11,8 +12,6 @@ use crate::transfer::wire;
 
 /// A member that was silent for this long has missed at least two announcements.
 pub const SILENCE_THRESHOLD_MS: Millis = 6000;
-/// Clocks may differ by this much. Synchronised ones differ by milliseconds.
-const MAX_CLOCK_DIFFERENCE_MS: u64 = 2000;
 /// An election takes a few seconds, or the heartbeat timeout after a machine has failed.
 const MAX_ELECTION_MS: Millis = 15_000;
 /// The maximum number of members that one list in a message names.

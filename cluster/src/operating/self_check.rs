@@ -21,12 +21,15 @@ use super::status::SelfCheckResults;
 use crate::gateway::Members;
 use crate::judgehost::AmqpJobs;
 use crate::rules::presence::Role;
+use crate::rules::sickness::ListenerReach;
 use crate::transfer::Secret;
 
 /// Interval between looks at the announcements.
 const INTERVAL: Duration = Duration::from_millis(200);
 /// Interval between checks of the secrets while no gateway starts or stops.
 const PROBE_INTERVAL: Duration = Duration::from_secs(10);
+/// The same while a judgehost has trouble with downloads.
+const DOUBT_PROBE_INTERVAL: Duration = Duration::from_secs(1);
 /// The maximum number of requests in one check. Each takes a thread.
 const MAX_PROBES: usize = 64;
 /// The maximum number of differing problems that a gateway names.
@@ -75,14 +78,27 @@ impl SelfCheck {
         let mut probed_at = Instant::now();
         let mut stored = None;
         let mut failed = Vec::new();
+        let mut reach = ListenerReach::default();
         own.problem_directories = self.problem_directories();
         loop {
             own.is_checked |= self.members.is_discovery_complete();
             let all = self.participants();
             self.follow_drains(&mut own, &all).await;
             let targets = self.targets(&all);
-            if targets != probed || probed_at.elapsed() >= PROBE_INTERVAL {
-                self.probe_all(&targets, &mut failed, &mut own).await;
+            if self
+                .jobs
+                .as_ref()
+                .is_some_and(AmqpJobs::take_download_trouble)
+            {
+                reach.record_trouble();
+            }
+            let interval = match reach.is_in_doubt() {
+                true => DOUBT_PROBE_INTERVAL,
+                false => PROBE_INTERVAL,
+            };
+            if targets != probed || probed_at.elapsed() >= interval {
+                self.probe_all(&targets, &mut failed, &mut own, &mut reach)
+                    .await;
                 own.problem_directories = self.problem_directories();
                 own.differing_problems = self.differing_problems(&all, &own).await;
                 (probed, probed_at) = (targets, Instant::now());
@@ -95,6 +111,8 @@ impl SelfCheck {
                 if !lists.is_empty() {
                     jobs.set_problem_pauses(lists.concat());
                 }
+                jobs.set_cut_off(reach.is_cut_off());
+                own.sickness = jobs.sickness().as_ref().map(ToString::to_string);
                 jobs.set_paused(own.pause_reason().is_some());
             }
             let list = self.records.as_ref().map(|records| {
@@ -202,8 +220,12 @@ impl SelfCheck {
         targets: &[Target],
         failed: &mut Vec<Target>,
         own: &mut SelfCheckResults,
+        reach: &mut ListenerReach,
     ) {
         let answers = join_all(targets.iter().map(|target| self.probe(target))).await;
+        let unanswered = answers.iter().filter(|answer| answer.is_err()).count();
+        let answered = answers.iter().flatten().flatten().count();
+        reach.record_probes(answered + unanswered, answered);
         let earlier = std::mem::take(&mut own.secret_checks);
         let was_untrusted = std::mem::take(&mut own.certificate_errors);
         let was_unreachable = std::mem::take(&mut own.unreachable);

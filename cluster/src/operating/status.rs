@@ -97,6 +97,8 @@ pub struct SelfCheckResults {
     /// Whether the process has heard the gateways, or has waited long enough for them.
     pub(super) is_checked: bool,
     pub(super) is_host_drained: bool,
+    /// Why the judgehost of this process is sick.
+    pub(super) sickness: Option<String>,
     pub(super) has_gateway_secret: bool,
     pub(super) secret_checks: Vec<SecretCheck>,
     pub(super) certificate_errors: BTreeMap<String, String>,
@@ -132,6 +134,7 @@ impl SelfCheckResults {
             instance: Uuid::now_v7(),
             is_checked: false,
             is_host_drained: false,
+            sickness: None,
             has_gateway_secret: false,
             secret_checks: Vec::new(),
             certificate_errors: BTreeMap::new(),
@@ -149,13 +152,20 @@ impl SelfCheckResults {
             .filter(|kind| role == Role::Gateway || *kind == SecretKind::Cluster)
     }
 
+    /// Whether the judgehost of this process is sick.
+    pub(crate) fn is_sick(&self) -> bool {
+        self.sickness.is_some()
+    }
+
     /// Returns the reason why this process must take no jobs or builds, if any.
     #[must_use]
-    pub fn pause_reason(&self) -> Option<&'static str> {
+    pub fn pause_reason(&self) -> Option<&str> {
         if let Some(kind) = self.wrong_secret(Role::Judgehost) {
             Some(kind.advice())
         } else if self.is_host_drained {
             Some("this judgehost is drained; see gavel cluster resume")
+        } else if self.is_sick() {
+            self.sickness.as_deref()
         } else {
             (!self.is_checked).then_some("this judgehost is starting")
         }

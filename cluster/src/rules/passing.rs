@@ -6,7 +6,8 @@
 //!
 //! - Passing on neither uses up nor resets a job's deliveries. They add up, so a job that crashes
 //!   judgehosts still reaches quarantine and then fails.
-//! - A failed download is retried with exponential backoff.
+//! - After a failed download, the other judgehosts try at once. When none is left, it counts as a
+//!   miss, and is retried with exponential backoff.
 //! - Every job is eventually requeued or failed. It fails when no judgehost that is live or returns
 //!   soon can judge it, or when a file that it needs has been unavailable for too long.
 
@@ -65,8 +66,11 @@ pub struct PassingHistory {
     pub unable: BTreeSet<String>,
     /// The number of times that a judgehost could not judge the job.
     pub refused: u32,
-    /// The number of times that a judgehost could not fetch the job's files.
+    /// The number of times that no judgehost could fetch the job's files.
     pub missed: u32,
+    /// The judgehosts that could not fetch them since the last of those times.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub missed_by: BTreeSet<String>,
     /// The number of deliveries that ended without any result.
     pub deliveries: u32,
     /// The languages that the job needs, the submission's first. They are set when a judgehost has
@@ -92,6 +96,9 @@ pub struct PassingHistory {
     /// Whether a gateway has queued it again after that. It is not stopped a second time.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_restarted: bool,
+    /// Whether it was passed on because its judgehost is stopping or sick.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_given_back: bool,
 }
 
 impl PassingHistory {
@@ -99,20 +106,43 @@ impl PassingHistory {
     pub fn record_missing_resource(&mut self, host: &str, lack: MissingResource, why: &str) {
         self.lack = lack;
         self.why = why.chars().take(WHY_MAX).collect();
-        if lack != MissingResource::Ability {
-            self.missed = self.missed.saturating_add(1);
-            return;
+        let hosts = match lack {
+            MissingResource::Ability => &mut self.unable,
+            MissingResource::Content => &mut self.missed_by,
+            MissingResource::Gone => {
+                self.missed = self.missed.saturating_add(1);
+                return;
+            }
+        };
+        if hosts.len() < UNABLE_MAX {
+            hosts.insert(host.to_owned());
         }
         self.refused = self.refused.saturating_add(1);
-        if self.unable.len() < UNABLE_MAX {
-            self.unable.insert(host.to_owned());
-        }
     }
 
-    /// Whether this judgehost must leave the job to one with more memory.
+    /// Returns why this judgehost must leave the job to others without trying it again.
     #[must_use]
-    pub fn is_too_large_for(&self, host: &str) -> bool {
-        self.needs_memory && self.unable.contains(host)
+    pub fn known_lack_of(&self, host: &str) -> Option<MissingResource> {
+        if self.needs_memory && self.unable.contains(host) {
+            return Some(MissingResource::Ability);
+        }
+        let has_missed = self.missed_by.contains(host);
+        has_missed.then_some(MissingResource::Content)
+    }
+
+    /// Returns the judgehosts that should not get the job next.
+    #[must_use]
+    pub fn excluded_hosts(&self) -> BTreeSet<String> {
+        &self.unable | &self.missed_by
+    }
+
+    /// Records that a judgehost is stopping or sick, which says nothing about the job.
+    #[must_use]
+    pub fn record_given_back(self) -> Self {
+        Self {
+            is_given_back: true,
+            ..self
+        }
     }
 
     /// Records that a judgehost left the job to those with the listed toolchains of `languages`.
@@ -163,6 +193,13 @@ impl PassingHistory {
         }
     }
 
+    /// Records that no judgehost is left to fetch the files, so that all try again later.
+    fn record_miss(&mut self) {
+        self.lack = MissingResource::Content;
+        self.missed = self.missed.saturating_add(1);
+        self.missed_by.clear();
+    }
+
     fn is_deadly(&self) -> bool {
         self.deliveries >= MAX_JOB_QUEUE_DELIVERIES + MAX_QUARANTINE_DELIVERIES
     }
@@ -172,11 +209,16 @@ impl PassingHistory {
             let times = times.min(32);
             max.min(first << times)
         };
-        match (self.lack, self.refused) {
+        let is_miss = match self.lack {
+            MissingResource::Ability => false,
+            MissingResource::Content => self.missed_by.is_empty(),
+            MissingResource::Gone => true,
+        };
+        match self.refused {
+            _ if is_miss => doubled(MISSED, self.missed.saturating_sub(1)),
             // The first judgehost was merely faster than the others, so retry immediately.
-            (MissingResource::Ability, 0 | 1) => 0,
-            (MissingResource::Ability, refused) => doubled(REFUSED, refused - 2),
-            _ => doubled(MISSED, self.missed.saturating_sub(1)),
+            0 | 1 => 0,
+            refused => doubled(REFUSED, refused - 2),
         }
     }
 }
@@ -226,8 +268,13 @@ impl HeldDeadLetter {
         }
     }
 
-    /// Decides the next step for the job.
+    /// Decides the next step for the job. `who` leaves out [`PassingHistory::excluded_hosts`].
     pub fn next_action(&mut self, who: HostAvailability, now: Millis) -> DeadLetterAction {
+        let has_other_host =
+            who == HostAvailability::Now && self.passed.missed_by.len() < UNABLE_MAX;
+        if !has_other_host && !self.passed.missed_by.is_empty() {
+            self.passed.record_miss();
+        }
         let passed = &self.passed;
         let given_up = match passed.lack {
             MissingResource::Ability => false,
@@ -276,17 +323,41 @@ mod tests {
     /// Advances the time until the job is requeued or fails. Returns the elapsed time and the
     /// outcome.
     fn rest(
-        passed: PassingHistory,
+        mut passed: PassingHistory,
+        who: impl Fn(Millis) -> HostAvailability,
+    ) -> (Millis, DeadLetterAction) {
+        rest_and_update(&mut passed, who)
+    }
+
+    fn rest_and_update(
+        passed: &mut PassingHistory,
         who: impl Fn(Millis) -> HostAvailability,
     ) -> (Millis, DeadLetterAction) {
         let mut now = 7;
-        let mut resting = HeldDeadLetter::new(passed, 7);
+        let mut resting = HeldDeadLetter::new(passed.clone(), 7);
         loop {
             match resting.next_action(who(now - 7), now) {
                 DeadLetterAction::Rest(pause) => now += pause.max(1),
-                fate => return (now - 7, fate),
+                fate => {
+                    *passed = resting.passed;
+                    return (now - 7, fate);
+                }
             }
         }
+    }
+
+    #[test]
+    fn failed_download_counts_only_when_no_other_host_is_left() {
+        let mut passed = PassingHistory::default();
+        for _ in 0..3 * MISSED_MAX {
+            passed.record_missing_resource("j1", MissingResource::Content, "no answer");
+            let (rested, action) = rest_and_update(&mut passed, |_| HostAvailability::Now);
+            assert!(rested <= REFUSED.1 && action == DeadLetterAction::HandOver);
+        }
+        assert_eq!(passed.missed, 0);
+        assert_eq!(passed.known_lack_of("j1"), Some(MissingResource::Content));
+        rest_and_update(&mut passed, |_| HostAvailability::Later);
+        assert_eq!((passed.missed, passed.known_lack_of("j1")), (1, None));
     }
 
     #[test]
@@ -348,7 +419,7 @@ mod tests {
             let mut waited = 0;
             loop {
                 passed.record_missing_resource("j1", lack, "no answer");
-                match rest(passed.clone(), |_| HostAvailability::Nobody) {
+                match rest_and_update(&mut passed, |_| HostAvailability::Nobody) {
                     (_, DeadLetterAction::End) => return waited,
                     (rested, _) => waited += rested,
                 }
@@ -363,9 +434,16 @@ mod tests {
         let mut passed = PassingHistory::default();
         for turn in 0.. {
             assert!(turn < 2 * MISSED_MAX, "for ever");
-            let lack = [MissingResource::Content, MissingResource::Ability][turn as usize % 2];
-            passed.record_missing_resource("j1", lack, "");
-            if rest(passed.clone(), |_| HostAvailability::Now).1 == DeadLetterAction::End {
+            let (host, lack) = [
+                ("j1", MissingResource::Content),
+                ("j2", MissingResource::Ability),
+            ][turn as usize % 2];
+            passed.record_missing_resource(host, lack, "");
+            let who = match passed.excluded_hosts().len() {
+                2 => HostAvailability::Nobody,
+                _ => HostAvailability::Now,
+            };
+            if rest_and_update(&mut passed, |_| who).1 == DeadLetterAction::End {
                 break;
             }
         }

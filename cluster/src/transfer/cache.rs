@@ -213,6 +213,22 @@ impl Cache {
         Ok(())
     }
 
+    /// Evicts the older half of the entries that are not pinned. Returns whether there were any.
+    pub(super) fn evict_unused(&self) -> bool {
+        let mut gone = Vec::new();
+        let mut index = self.index.lock();
+        let unpinned = index.unpinned().count();
+        for _ in 0..unpinned.div_ceil(2) {
+            if let Some(entry) = index.oldest_unpinned().and_then(|hash| index.remove(hash)) {
+                gone.extend(self.move_aside(&entry.dir));
+                metrics::counter!("gavel_package_cache_evictions_total").increment(1);
+            }
+        }
+        drop(index);
+        gone.iter().for_each(|dir| remove(dir));
+        unpinned > 0
+    }
+
     fn aside(&self) -> PathBuf {
         let serial = self.serial.fetch_add(1, Ordering::Relaxed);
         self.root.join("incoming").join(serial.to_string())
@@ -285,9 +301,13 @@ impl Index {
 
     /// New references are created only under the lock that the caller holds, or by cloning an
     /// existing pin.
+    fn unpinned(&self) -> impl Iterator<Item = &Arc<Entry>> {
+        let all = self.entries.values();
+        all.filter(|entry| Arc::strong_count(entry) == 1)
+    }
+
     fn oldest_unpinned(&self) -> Option<ContentHash> {
-        let free = self.entries.values();
-        let free = free.filter(|entry| Arc::strong_count(entry) == 1);
+        let free = self.unpinned();
         let oldest = free.min_by_key(|entry| entry.used.load(Ordering::Relaxed));
         oldest.map(|entry| entry.hash)
     }

@@ -162,6 +162,12 @@ impl TransferClient {
         .unwrap_or(Err(TransferError::Ended))
     }
 
+    /// Frees disk space by evicting packages that are not in use. Returns whether there were any.
+    /// Blocks.
+    pub(crate) fn evict_unused(&self) -> bool {
+        self.shared.cache.evict_unused()
+    }
+
     /// Whether the package is in the cache.
     #[must_use]
     pub fn has_package(&self, hash: ContentHash) -> bool {

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use actors::admission::Receipt;
+use cluster::gateway::Members;
 use cluster::intake::acceptor::{AcceptedRequest, Acceptor, IntakeRefusal};
 use cluster::intake::{Code, ProblemDetails, RequestedWork, SubmissionRequest};
 use cluster::messages::ReplyTo;
@@ -31,6 +32,7 @@ pub(super) struct RequestAcceptor {
     pub(super) service: Arc<Service>,
     pub(super) log: StreamLog,
     pub(super) outbound: OutboundSender,
+    pub(super) members: Arc<Members>,
 }
 
 impl Acceptor for RequestAcceptor {
@@ -64,6 +66,10 @@ impl Acceptor for RequestAcceptor {
 
     fn is_open(&self) -> bool {
         self.service.has_disk_space() && self.service.store_shortage().is_none()
+    }
+
+    fn has_passed(&self, time: Timestamp) -> bool {
+        self.members.has_passed(time)
     }
 
     fn knows(&self, order: &SubmissionRequest) -> bool {

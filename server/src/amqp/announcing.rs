@@ -54,6 +54,7 @@ fn empty_announcement(role: Role, name: &str) -> Announcement {
         load: load(),
         draining: false,
         unfit: None,
+        sick: None,
         calibration: None,
         memory: Vec::new(),
     }
@@ -129,6 +130,7 @@ pub(crate) fn host_announcer(
             resting: jobs.preparing(),
             draining,
             unfit: jobs.unfit_reason(),
+            sick: jobs.sickness().as_ref().map(ToString::to_string),
             calibration: calibrations.latest(),
             memory: pools.memory_offers(),
             ..empty_announcement(Role::Judgehost, &name)

@@ -204,6 +204,7 @@ impl Gateway {
             service: service.clone(),
             log: self.log.clone(),
             outbound,
+            members: Arc::clone(&self.link.members),
         };
         let link = &self.link;
         Intake::new(

@@ -13,12 +13,14 @@ use actors::judge::{JudgeEnvironment, MeasurementLocks, OptionsBySubmission, Pre
 use actors::language_tester::{LanguageTester, StopBackgroundWork};
 use actors::pool::{PoolHandle, Pools};
 use actors::problems::ProblemLibrary;
-use actors::scheduler::{Drain, Scheduler};
+use actors::scheduler::{AbandonJudgements, Drain, Scheduler};
 use actors::warm::{CompilerWarmer, WarmCompilers};
 use anyhow::Context;
 use cluster::judgehost::{AmqpJobs, HostLog, JudgehostDependencies, SelfTest};
+use cluster::operating::GatewayClock;
 use futures_util::FutureExt;
 use gavel_config::model::Config;
+use judging::ids::JudgementId;
 use sandboxes::languages::Catalogue;
 use store::Store;
 use store::event_log::EventLog;
@@ -32,6 +34,8 @@ use crate::amqp::{self, ClusterLink, LocalContentStore};
 /// How long shutdown waits for the broker to confirm the last verdicts. Unconfirmed ones stay in
 /// the outbox.
 const OUTBOX_DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
+/// It waits at least this long, because a job that is not given back in time counts as crashed.
+const MIN_OUTBOX_DRAIN_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The judging subsystem.
 pub struct JudgingSubsystem {
@@ -54,6 +58,14 @@ pub struct JudgingSubsystem {
 }
 
 impl JudgingSubsystem {
+    /// Returns a function that stops judgements without a verdict.
+    pub(super) fn abandon_hook(&self) -> Arc<dyn Fn(Vec<JudgementId>) + Send + Sync> {
+        let scheduler = self.scheduler.clone();
+        Arc::new(move |judgements| {
+            tokio::spawn(scheduler.send(AbandonJudgements(judgements)));
+        })
+    }
+
     /// Lets running judgements finish within `deadline`, requeues the rest and destroys all
     /// sandboxes.
     pub async fn stop(&self, deadline: Duration) {
@@ -82,7 +94,7 @@ impl JudgingSubsystem {
         }
         if let Some(jobs) = &self.jobs
             && tokio::time::timeout(
-                deadline.min(OUTBOX_DRAIN_TIMEOUT),
+                deadline.clamp(MIN_OUTBOX_DRAIN_TIMEOUT, OUTBOX_DRAIN_TIMEOUT),
                 jobs.wait_until_drained(),
             )
             .await
@@ -194,14 +206,22 @@ impl SubsystemBuilder<'_> {
         store: Option<Store>,
     ) -> anyhow::Result<JudgingSubsystem> {
         let transfer = link.transfer_client(self.config)?;
+        let clock: Arc<dyn Clock> = match store {
+            Some(_) => Arc::clone(self.clock),
+            None => Arc::new(GatewayClock {
+                local: Arc::clone(self.clock),
+                members: Arc::clone(&link.members),
+            }),
+        };
         let shelf = LocalContentStore::new(self.problems.clone(), store);
         let own = pools.clone();
         let members = Arc::clone(&link.members);
+        let clocks = Arc::clone(&link.members);
         let parts = JudgehostDependencies {
             broker: link.broker.clone(),
             topology: link.topology.clone(),
             publisher: link.publisher.clone(),
-            clock: Arc::clone(self.clock),
+            clock: Arc::clone(&clock),
             name: link.name.clone(),
             slots: pools.max_leases(),
             kinds: amqp::served_kinds(&pools),
@@ -215,13 +235,18 @@ impl SubsystemBuilder<'_> {
                     .any(|it| it.language_works_or_is_being_tested(id))
                     && !amqp::is_unlisted(&own, &members, id)
             }),
+            has_passed: Arc::new(move |time| clocks.has_passed(time)),
             self_test: self_test(&pools),
             faults: self.supervision.faults().clone(),
         };
         let jobs = link.enter(|| AmqpJobs::open(parts));
         let jobs = jobs.context("failed to open the outbox")?;
         let log = Arc::new(HostLog::new(&jobs));
-        self.start(pools, log, Arc::new(jobs.clone()), Some(jobs))
+        let builder = SubsystemBuilder {
+            clock: &clock,
+            ..*self
+        };
+        builder.start(pools, log, Arc::new(jobs.clone()), Some(jobs))
     }
 
     /// Starts timing the calibration program, unless this process is a short-lived command.

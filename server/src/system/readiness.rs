@@ -12,6 +12,8 @@ use cluster::judgehost::AmqpJobs;
 use cluster::operating::AnnouncedPause;
 use cluster::operating::drains::DrainList;
 use cluster::rules::presence::Role;
+use cluster::rules::sickness::Sickness;
+use store::ResourceShortage;
 use store::disk_space::{self, FreeSpace};
 use store::records::Records;
 use tokio::sync::watch;
@@ -64,6 +66,7 @@ impl Readiness {
         status.erasure_round = Some(self.programs.last_erasure_round());
         if let (Role::Gateway, Some(gateway)) = (role, &self.gateway) {
             let list = self.drain_list();
+            announcement.sick = self.gateway_sickness();
             status.token_hash = Some(link.members.own_token_hash());
             status.agreement = Some(gateway.log.agreement());
             status.keep_programs = self.programs.max_age().map(String::from);
@@ -116,7 +119,13 @@ impl Readiness {
                 (count > 0).then(|| format!("this gateway is still fetching {count} problems"))
             };
             let behind = why_behind(gateway).map(|it| self.why_store_fails().unwrap_or(it));
-            return behind.or_else(fetching).or_else(|| {
+            // Gateways fill up together, and one that refuses submissions still serves reads.
+            let sick = || {
+                let sickness = self.gateway_sickness()?;
+                let has_other = link.members.has_other_accepting_gateway(&link.name);
+                has_other.then_some(sickness)
+            };
+            return behind.or_else(fetching).or_else(sick).or_else(|| {
                 let is_drained = self.drain_list()?.contains(role, &link.name);
                 is_drained.then(|| "this gateway is drained; see gavel cluster resume".to_owned())
             });
@@ -126,6 +135,18 @@ impl Readiness {
         }
         let paused = own.pause_reason().map(str::to_owned);
         self.jobs.as_ref()?.unfit_reason().or(paused)
+    }
+
+    /// Returns why this gateway refuses all submissions, if it does.
+    fn gateway_sickness(&self) -> Option<String> {
+        let store = self.records.as_ref()?.store();
+        match store.shortage() {
+            _ if store.is_out_of_space() || !store.has_disk_space() => {
+                Some(Sickness::DiskFull.to_string())
+            }
+            Some(ResourceShortage::StalledDisk) => Some(Sickness::DiskStalled.to_string()),
+            shortage => shortage.as_ref().map(ToString::to_string),
+        }
     }
 
     fn why_store_fails(&self) -> Option<String> {

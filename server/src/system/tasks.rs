@@ -13,6 +13,7 @@ use cluster::duty::LeaderDuty;
 use cluster::gateway::{
     BrokenFileReporter, Housekeeping, announce_and_listen, report_usage, roster,
 };
+use cluster::judgehost::DiskWatch;
 use cluster::operating::{SelfCheck, erasures};
 use cluster::stream_log::{self, PeerHistoryAccess, RevocationReplayRequest, RevocationReplayer};
 use cluster::transfer::builds::BuildWorker;
@@ -373,10 +374,19 @@ impl System {
         tasks.spawn_actor("partition-watch", state, |(broker, topology)| {
             broker.monitor_partitions(topology)
         });
-        if let Some(jobs) = self.judging().and_then(|it| it.jobs.clone()) {
+        if let Some(judging) = self.judging()
+            && let Some(jobs) = judging.jobs.clone()
+        {
             // The self-check decides whether this host may take jobs.
             jobs.set_paused(true);
+            let watch = DiskWatch {
+                jobs: jobs.clone(),
+                abandon: judging.abandon_hook(),
+                programs: judging.environment.cache.clone(),
+                directory: config.paths.data.clone(),
+            };
             tasks.spawn_thread("jobs", jobs, cluster::judgehost::run)?;
+            tasks.spawn_thread("disk-watch", watch, DiskWatch::run)?;
         }
         tasks.spawn_actor("self-check", self.self_check(link, config)?, SelfCheck::run);
         Ok(tasks.spawn_thread("live", self.live_parts(link, config), announce_and_listen)?)

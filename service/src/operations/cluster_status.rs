@@ -150,7 +150,8 @@ impl MemberView {
             .as_deref()
             .filter(|_| self.state == "unready");
         let secret = status.wrong_secret.map(|it| it.advice());
-        secret.or(self.says.unfit.as_deref()).or(not_ready)
+        let unfit = self.says.unfit.as_deref();
+        secret.or(unfit).or(not_ready).or(self.says.sick.as_deref())
     }
 }
 

@@ -134,7 +134,7 @@ impl UploadCheckQueue {
             members.for_each_member(|member| {
                 let state = member.state;
                 let is_working =
-                    !state.draining && state.unfit.is_none() && member.silent_ms < MAX_SILENCE_MS;
+                    !state.draining && state.is_healthy() && member.silent_ms < MAX_SILENCE_MS;
                 if is_working && state.tries_uploads {
                     hosts.push(state.name.clone());
                 }

@@ -93,12 +93,17 @@ impl BuildWorker {
         waiting.into_iter().take_while(may_work)
     }
 
+    /// A sick host stops reporting, so the gateway offers its work to another one.
+    fn is_sick(&self) -> bool {
+        self.members.self_check_results().is_sick()
+    }
+
     async fn work(&self, gateway: &str, claim: &BuildClaim) {
         let progress = ProgressSender::default();
         let path = wire::build_path(claim.token, "report");
         let while_wanted = async {
             let mut confirmed = Instant::now();
-            while confirmed.elapsed() < REPORT_TIMEOUT {
+            while confirmed.elapsed() < REPORT_TIMEOUT && !self.is_sick() {
                 let report = AttemptReport::Working(progress.borrow().clone().unwrap_or_default());
                 match self.ask::<bool>(gateway, path.clone(), &report).await {
                     Ok(true) => confirmed = Instant::now(),

@@ -140,7 +140,7 @@ impl Gateway {
         };
         for (tag, (job, mut resting)) in std::mem::take(&mut self.resting) {
             let purpose = Some(Purpose::Burial { session, tag });
-            let who = self.who_judges(job.payload, core.now);
+            let who = self.who_judges(job.payload, &resting.passed, core.now);
             match resting.next_action(who, core.now) {
                 DeadLetterAction::Rest(_) => {
                     self.resting.insert(tag, (job, resting));
@@ -161,10 +161,10 @@ impl Gateway {
         }
     }
 
-    fn who_judges(&self, payload: u64, now: Millis) -> Judges {
+    fn who_judges(&self, payload: u64, passed: &PassingHistory, now: Millis) -> Judges {
         let is_there = |host: &usize| {
             let name = format!("{:?}", Who::Host(*host));
-            self.presence.is_live(Role::Judgehost, &name, now)
+            self.presence.is_live(Role::Judgehost, &name, now) && !passed.missed_by.contains(&name)
         };
         let mut hosts = (0..3).filter(|host| can_judge(*host, payload));
         match hosts.any(|host| is_there(&host)) {

@@ -41,7 +41,7 @@ fn job() -> StreamMessage {
 /// A job that was pulled but not started must not wait for the running judgements, which can take
 /// minutes.
 #[tokio::test]
-async fn stopping_judgehost_requeues_unstarted_jobs_at_once() {
+async fn stopping_judgehost_gives_back_unstarted_jobs_at_once() {
     let _together = together().await;
     let fixture = Fixture::new().await;
     let outbox = tempfile::tempdir().unwrap();
@@ -59,6 +59,7 @@ async fn stopping_judgehost_requeues_unstarted_jobs_at_once() {
         lacks: Arc::new(|_, _| None),
         differences: Arc::new(|_, _| Vec::new()),
         has_language: Arc::new(|_, _| true),
+        has_passed: Arc::new(|_| false),
         self_test: Arc::new(|| Box::pin(std::future::ready(Ok(())))),
         faults: Faults::off(),
     });
@@ -90,13 +91,15 @@ async fn stopping_judgehost_requeues_unstarted_jobs_at_once() {
     let queue = fixture.topology.job_queue("trusted", "normal");
     assert_eq!(fixture.ready(&queue).await, 0);
     jobs.stop_pulling();
-    fixture.until_ready(&queue, 1).await;
+    let given_back = fixture.topology.dead_letter_queue();
+    fixture.until_ready(&given_back, 1).await;
     jobs.fetch(&KINDS).await;
     assert!(jobs.take(&KINDS).is_none());
     assert_eq!(jobs.running(), [begun.judgement]);
     jobs.requeue_job(begun);
     jobs.wait_until_drained().await;
-    fixture.until_ready(&queue, 2).await;
+    fixture.until_ready(&given_back, 2).await;
+    assert_eq!(fixture.ready(&queue).await, 0);
     host.abort();
     fixture.remove().await;
 }

@@ -46,7 +46,7 @@ fn a_gateway_sends_the_webhooks_of_a_leader_that_does_not_keep_up() {
 fn a_member_judges_builds_and_hosts_workspaces_after_its_tasks_panicked() {
     let fixture = Fixture::new();
     let anyone = Caller::default();
-    panic_after_start("jobs builds tunnels prefetching");
+    panic_after_start("jobs disk-watch builds tunnels prefetching");
     let _host = fixture.start(fixture.member("serve", "s1").set("workspaces.host=true"));
     let gateway = fixture.gateway("g1");
     fixture.all_agree(&[&gateway], &[fixture.submit(&Program::right("one"))]);

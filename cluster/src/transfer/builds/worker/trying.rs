@@ -80,7 +80,7 @@ impl BuildWorker {
 
     async fn report_while_wanted(&self, gateway: &str, claim: &TrialClaim) {
         let mut confirmed = Instant::now();
-        while confirmed.elapsed() < REPORT_TIMEOUT {
+        while confirmed.elapsed() < REPORT_TIMEOUT && !self.is_sick() {
             tokio::time::sleep(super::INTERVAL).await;
             let path = wire::upload_check_report_path(claim.token);
             match self.ask::<bool>(gateway, path, &None::<TrialResult>).await {
