@@ -1,7 +1,7 @@
 //! Handles dead letters, which are jobs that no judgehost judged. A job that a judgehost could not
 //! start goes to another judgehost, or is requeued later. A job that has used up its deliveries
 //! ends as a judge error. A run that was stopped after its first turn is requeued in its turn.
-//! A job that a judgehost gave back is requeued at once.
+//! A job that a judgehost gave back is requeued as soon as another one is healthy.
 //!
 //! **Invariants**: a job is never failed while a judgehost is working on it. The sweeper ignores
 //! jobs that are held here. A job that a judgehost passes on counts only if its submission was
@@ -151,9 +151,7 @@ async fn handle(
     }
     match known(shared, &envelope).await {
         Known::Accepted if passed.is_given_back => {
-            if is_pending(&shared.store, judgement) {
-                hand_over(shared, judgement, *envelope, passed).await;
-            }
+            reassign(shared, members, judgement, *envelope, passed).await;
         }
         Known::Accepted if passed.is_paused => resume(shared, judgement, *envelope, passed).await,
         Known::Accepted if passed.is_stopped => {
@@ -218,6 +216,24 @@ async fn known(shared: &Shared, envelope: &Envelope) -> Known {
         }
     }
     Known::Unknown
+}
+
+/// Requeues a job that was given back. It waits for a healthy judgehost, because one that is cut
+/// off would take it again.
+async fn reassign(
+    shared: &Arc<Shared>,
+    members: &Members,
+    judgement: JudgementId,
+    envelope: Envelope,
+    passed: PassingHistory,
+) {
+    let pool = (shared.route)(envelope.without_files()).pool;
+    while is_pending(&shared.store, judgement) {
+        if members.serves(pool) {
+            return hand_over(shared, judgement, envelope, passed).await;
+        }
+        tokio::time::sleep(PAUSE).await;
+    }
 }
 
 /// Holds a job while its problem is paused, and requeues it with the version that is then in use.

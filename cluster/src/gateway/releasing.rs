@@ -79,10 +79,8 @@ impl Releasing<'_> {
 
     /// Tops up a job queue.
     async fn fill(&mut self, channel: &Channel, queue: JobQueue) -> Result<(), lapin::Error> {
-        let slots = self.members.slots_for(queue.pool);
-        if slots == 0 {
-            return Ok(());
-        }
+        // Without a healthy judgehost, one that is cut off may still judge what it has.
+        let slots = self.members.slots_for(queue.pool).max(1);
         let name = queue.name(&self.shared.topology);
         let ready = depth(channel, &name).await? as usize;
         let load = self.shared.turns.record_depth(queue, ready, slots);

@@ -1,7 +1,7 @@
 //! Gives jobs back when this host stops or is sick.
 //!
 //! **Invariant**: that counts against no limit of the job. The broker would count a requeued
-//! delivery, so the job is passed on instead, and a gateway queues it again at once.
+//! delivery, so the job is passed on instead, and a gateway queues it again.
 
 use std::sync::Arc;
 
@@ -18,14 +18,15 @@ impl Shared {
     /// Records the result of a check.
     pub(super) fn change_sickness(&self, change: impl FnOnce(&mut HostSickness)) {
         let mut state = self.state.lock();
-        let before = state.sickness.reason();
+        let before = state.sickness.clone();
         change(&mut state.sickness);
-        let after = state.sickness.reason();
+        let after = state.sickness.clone();
         drop(state);
         if before == after {
             return;
         }
-        match after {
+        match after.reason() {
+            reason if reason == before.reason() => {}
             Some(reason) => tracing::error!(%reason, "this judgehost leaves its work to others"),
             None => tracing::info!("this judgehost has recovered and takes work again"),
         }
@@ -33,11 +34,11 @@ impl Shared {
         self.wake.notify_one();
     }
 
-    /// Waits until this host is shutting down or is sick.
-    pub(super) async fn until_unable(&self) {
+    /// Waits until this host is shutting down, or is too sick to start a job.
+    pub(super) async fn until_unable(&self, needs_download: bool) {
         loop {
             let changed = self.work_ended.notified();
-            if self.is_stopping() || self.state.lock().sickness.reason().is_some() {
+            if self.is_stopping() || self.state.lock().sickness.prevents(needs_download) {
                 return;
             }
             changed.await;

@@ -157,6 +157,12 @@ impl AmqpJobs {
             .change_sickness(|known| known.is_cut_off = is_cut_off);
     }
 
+    /// Records whether the gateways know a healthy judgehost.
+    pub(crate) fn set_has_substitute(&self, has_substitute: bool) {
+        self.shared
+            .change_sickness(|known| known.has_no_substitute = !has_substitute);
+    }
+
     /// Records the result of a self-test.
     pub fn record_self_test(&self, outcome: Result<(), String>) {
         self.shared.state.lock().health.record_self_test(outcome);

@@ -119,11 +119,14 @@ impl Arrived {
     /// Returns whether files must be fetched and the limit on background fetches allows it. The
     /// limit leaves jobs to hosts that may already have the files.
     fn must_be_fetched_for(&self, shared: &Shared) -> bool {
+        self.needs_download(shared) && shared.state.lock().preparing.len() <= shared.slots
+    }
+
+    fn needs_download(&self, shared: &Shared) -> bool {
         let problem = &self.envelope.without_files().problem;
         let package = self.envelope.metadata.package;
         let is_here = package.is_none_or(|hash| shared.shelf.has(problem, hash));
-        let has_all = is_here && self.envelope.external_file_hashes().next().is_none();
-        !has_all && shared.state.lock().preparing.len() <= shared.slots
+        !is_here || self.envelope.external_file_hashes().next().is_some()
     }
 
     /// Makes the job ready to run, or passes it on.
@@ -136,7 +139,7 @@ impl Arrived {
         }
         let prepared = tokio::select! {
             biased;
-            () = shared.until_unable() => None,
+            () = shared.until_unable(self.needs_download(shared)) => None,
             prepared = prepared(shared, self.name, &self.envelope) => Some(prepared),
             never = report_slowness(shared) => match never {},
         };

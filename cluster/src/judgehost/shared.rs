@@ -152,7 +152,7 @@ pub(super) struct Shared {
 impl State {
     /// Whether the host is well enough to take a job.
     pub(super) fn may_pull(&self) -> bool {
-        self.health.may_pull() && self.sickness.reason().is_none()
+        self.health.may_pull() && self.sickness.may_pull()
     }
 
     /// Counts the busy slots, for choosing the next pull.

@@ -111,9 +111,11 @@ impl SelfCheck {
                 if !lists.is_empty() {
                     jobs.set_problem_pauses(lists.concat());
                 }
+                let lacks_hosts = |member: &Participant| member.status.lacks_judgehosts;
+                jobs.set_has_substitute(!all.iter().any(lacks_hosts));
                 jobs.set_cut_off(reach.is_cut_off());
                 own.sickness = jobs.sickness().as_ref().map(ToString::to_string);
-                jobs.set_paused(own.pause_reason().is_some());
+                jobs.set_paused(own.reason_to_take_no_jobs().is_some());
             }
             let list = self.records.as_ref().map(|records| {
                 (

@@ -38,6 +38,9 @@ pub struct MemberStatus {
     /// Gateways only: the drained members. Absent while the gateway is behind.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub drain_list: Option<DrainList>,
+    /// Gateways only: whether it knows no judgehost that is healthy and takes jobs.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub lacks_judgehosts: bool,
     /// Gateways only: the pauses of judging. Absent while the gateway is behind.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub pauses: Option<Vec<AnnouncedPause>>,
@@ -157,15 +160,18 @@ impl SelfCheckResults {
         self.sickness.is_some()
     }
 
-    /// Returns the reason why this process must take no jobs or builds, if any.
+    /// Returns the reason why the judgehost of this process is not ready and takes no builds.
     #[must_use]
     pub fn pause_reason(&self) -> Option<&str> {
+        self.reason_to_take_no_jobs().or(self.sickness.as_deref())
+    }
+
+    /// The job source itself decides what follows from its sickness.
+    pub(super) fn reason_to_take_no_jobs(&self) -> Option<&'static str> {
         if let Some(kind) = self.wrong_secret(Role::Judgehost) {
             Some(kind.advice())
         } else if self.is_host_drained {
             Some("this judgehost is drained; see gavel cluster resume")
-        } else if self.is_sick() {
-            self.sickness.as_deref()
         } else {
             (!self.is_checked).then_some("this judgehost is starting")
         }

@@ -32,6 +32,8 @@ pub struct HostSickness {
     pub disk: Option<Sickness>,
     /// The result of the check of the gateways' listeners.
     pub is_cut_off: bool,
+    /// Whether the gateways know no healthy judgehost.
+    pub has_no_substitute: bool,
 }
 
 impl HostSickness {
@@ -40,6 +42,19 @@ impl HostSickness {
     pub fn reason(&self) -> Option<Sickness> {
         let cut_off = self.is_cut_off.then_some(Sickness::CutOff);
         self.disk.clone().or(cut_off)
+    }
+
+    /// Whether the host takes jobs. If a listener has failed for all judgehosts, they go on with
+    /// the problems that they have.
+    #[must_use]
+    pub fn may_pull(&self) -> bool {
+        self.disk.is_none() && (!self.is_cut_off || self.has_no_substitute)
+    }
+
+    /// Whether the host must give back a job that it has not started.
+    #[must_use]
+    pub fn prevents(&self, needs_download: bool) -> bool {
+        self.disk.is_some() || self.is_cut_off && needs_download
     }
 }
 

@@ -69,6 +69,8 @@ impl Readiness {
             announcement.sick = self.gateway_sickness();
             status.token_hash = Some(link.members.own_token_hash());
             status.agreement = Some(gateway.log.agreement());
+            status.lacks_judgehosts =
+                link.members.is_discovery_complete() && link.members.slots() == 0;
             status.keep_programs = self.programs.max_age().map(String::from);
             status.disk = self.records.as_ref().map(|it| it.store().disk_usage());
             status.lag_ms = gateway

@@ -34,7 +34,9 @@ fn lost_job(fixture: &Fixture, at: &Member, mark: &str) -> Acknowledged {
     let reply = client::submit(at.url(), &program, None).unwrap();
     let queue = fixture.topology.job_queue("container", "normal");
     let wire = fixture.wire();
-    assert!(wire.take(&queue).is_some(), "its job waits");
+    within("its job waits", WAIT_TIMEOUT, || {
+        wire.take(&queue).is_some()
+    });
     Acknowledged {
         id: reply.id(),
         verdict: program.verdict,

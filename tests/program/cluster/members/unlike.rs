@@ -143,7 +143,7 @@ fn a_language_that_no_judgehost_has_ends_as_a_judge_error_that_says_so() {
     assert_eq!(reason, "no judgehost has the language klingon");
 }
 
-/// A submission must survive more than 20 s in which its package is unavailable.
+/// A submission waits while its package is unavailable, and the only judgehost judges the others.
 #[test]
 fn a_package_that_cannot_be_fetched_for_a_while_costs_no_verdict() {
     let fixture = Fixture::new();
@@ -157,8 +157,8 @@ fn a_package_that_cannot_be_fetched_for_a_while_costs_no_verdict() {
     let second = fixture.start(start.set("cluster.advertise=http://127.0.0.1:1"));
     second.ready();
     let waits = fixture.submit(&Program::asleep("its package is nowhere", 0.0));
-    within("it is passed on again and again", WAIT_TIMEOUT, || {
-        passed_on(&host) >= 4.0
+    within("the judgehost is cut off", WAIT_TIMEOUT, || {
+        !host.is_ready()
     });
     let beside = fixture.submit(&Program::right("its package is here"));
     assert_eq!(verdict(&second, &beside.id, WAIT_TIMEOUT), "AC");
