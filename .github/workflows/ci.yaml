@@ -21,7 +21,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
-          # The number of commits chooses the shard.
+          # The changes since the base choose the shard.
           fetch-depth: 0
           persist-credentials: false
       # The checkout belongs to another user than the container's.
@@ -31,3 +31,5 @@ jobs:
           node-version: 26
       - uses: mamba-org/setup-micromamba@v2
       - run: .ci/run
+        env:
+          TEST_BASE: ${{ github.event.pull_request.base.sha || github.event.before }}

@@ -59,7 +59,7 @@ check_generated() {
 check_tiers() {
   build
   timing_tests | require_tests
-  tier_mistakes >"$logs/mistakes"
+  { tier_mistakes; path_mistakes; } >"$logs/mistakes"
   ! grep . "$logs/mistakes"
 }
 

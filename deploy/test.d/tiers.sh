@@ -49,8 +49,14 @@ declare -A ALIASES=(
   [matrix]="matrix-1 matrix-2 matrix-3"
 )
 
-# Successive commits take the shards in turn. A shallow checkout is told the count.
-shard_of_commit() { echo "${CI_SHARDS[${COMMIT_COUNT:-$(git rev-list --count HEAD)} % ${#CI_SHARDS[@]}]}"; }
+# The shards that one kind of code concerns. paths.txt writes them with `@`.
+declare -A SHARD_GROUPS=(
+  [clusters]=cluster,gateway,matrix-1,matrix-2,matrix-3,matrix-4,kubernetes,services,release
+  [server]=cluster,gateway,matrix-2,matrix-3,workspaces,services
+  [backends]=docker,runc,qemu-1,qemu-2,qemu-3,restricted,builders
+  [languages]=toolchains,languages,conda-forge,debian-13,debian-13-common,debian-13-rare,jury
+  [judging]=packages,jury,toolchains,restricted,builders,docker,qemu-2
+)
 
 is_stage() { declare -F "tests_$1" >/dev/null || declare -F "check_$1" >/dev/null; }
 

@@ -1,6 +1,8 @@
 //! `deploy/test` cannot hide a failure. Each test runs a copy of the script in a small repository,
 //! with stages of its own and with shell functions in place of the real tools.
 
+mod changes;
+
 use std::collections::BTreeSet;
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -21,6 +23,7 @@ TIERS=([core]=example [ci]="tiers advisories" [shard-long]=long)
 
 const EXAMPLE: &str = "tests_example() { run_tests; }";
 const MODULES: &str = "deploy/test.d/modules.txt";
+const PATHS: &str = "deploy/test.d/paths.txt";
 const NEXTEST: &str = ".config/nextest.toml";
 
 struct Repository(tempfile::TempDir);
@@ -41,7 +44,9 @@ impl Repository {
         repository.write("deploy/test", &changed);
         repository.write(".gitignore", "/.cache/\n");
         repository.write(MODULES, "long *::slow\nexample one\n");
-        let git = "git init -q && git add . && git -c user.name=a -c user.email=a commit -qm a";
+        repository.write(PATHS, "long deploy\nnone .config .gitignore\n");
+        let git =
+            "git init -qb main && git add . && git -c user.name=a -c user.email=a commit -qm a";
         let (succeeded, output) = bash(&repository.top(), git);
         assert!(succeeded, "{output}");
         repository
@@ -239,12 +244,14 @@ fn the_quick_tier_installs_nothing_and_needs_no_root() {
 }
 
 #[test]
-fn the_number_of_commits_chooses_the_shard() {
-    let script = "git() { echo $COUNT; }; check_example() { :; }; CI_SHARDS=(core shard-long)";
-    let repository = Repository::new(script);
-    repository.check("COUNT=10 deploy/test shard", true, "Stages: example\n");
-    repository.check("COUNT=11 deploy/test shard", true, "Stages: long\n");
-    repository.check("TEST_SLICE=long deploy/test slice", true, "Stages: long\n");
+fn a_slice_is_the_named_stage_or_the_shard() {
+    let repository = Repository::new(&format!("{EXAMPLE}\nCI_SHARDS=(shard-long)"));
+    repository.check("deploy/test slice", true, "Stages: long\n");
+    repository.check(
+        "TEST_SLICE=example deploy/test slice",
+        true,
+        "Stages: example\n",
+    );
 }
 
 #[test]
