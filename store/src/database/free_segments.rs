@@ -119,12 +119,6 @@ mod tests {
     /// written while others stay blank.
     #[test]
     fn reusing_recent_segments_causes_no_full_check() {
-        // sled frees segments in the background. If that is late, it uses up the blank ones.
-        assert!((0..5).any(|_| check_reuse_if_blanks_remain()));
-    }
-
-    /// Returns whether any segment has stayed blank.
-    fn check_reuse_if_blanks_remain() -> bool {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("store");
         let open = || Database::open(&path, 1 << 20).unwrap();
@@ -132,6 +126,7 @@ mod tests {
             let key = |number: u32| Table::Notes.key(&number.to_be_bytes());
             let rows = numbers.map(|number| (key(number), value.map(|byte| vec![byte; 3000])));
             database.load(rows.collect()).unwrap();
+            await_deferred_work();
         };
         let database = open();
         write(&database, 0..6000, Some(1));
@@ -150,9 +145,7 @@ mod tests {
         write(&database, 0..200, Some(1));
         drop(database);
         let found = Inspection::of(&path).unwrap();
-        if found.log.blank_segments.is_empty() {
-            return false;
-        }
+        assert!(!found.log.blank_segments.is_empty());
         assert!(explain_blanks(&path, &found.log));
 
         // A segment that has been used since the start is no longer excused.
@@ -162,6 +155,16 @@ mod tests {
         file.write_all_at(&vec![0; SEGMENT_BYTES as usize], used.unwrap())
             .unwrap();
         assert!(!explain_blanks(&path, &Log::open(&path).unwrap()));
-        true
+    }
+
+    /// Waits until the work that sled has deferred so far is done. sled frees a segment only after
+    /// that, and a thread of any other test can hold it up while the blank segments are used up.
+    fn await_deferred_work() {
+        let (sender, done) = std::sync::mpsc::channel();
+        sled::crossbeam_pin().defer(move || sender.send(()));
+        while done.try_recv().is_err() {
+            sled::crossbeam_pin().flush();
+            std::thread::yield_now();
+        }
     }
 }

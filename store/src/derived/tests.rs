@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
+use std::sync::mpsc;
 
 use contests::TeamCounts;
 use contests::records::{parse_team_record, split_key};
@@ -426,18 +427,27 @@ async fn attempts_are_read_singly_only_until_they_are_summarised() {
 async fn a_summary_that_was_read_before_an_amendment_is_refused() {
     let (_dir, store) = temporary();
     fill(&store, 0..40).await;
-    let amended = store.batch_appends(|| {
-        let log = store.event_log();
-        let amended = log
-            .append(vec![overridden(1, "d".to_owned())])
-            .now_or_never();
-        // On a busy host the amendment may be written first, so either result is right.
-        let read = store.attempts_of(&"tenant".into(), &"ada".into(), usize::MAX);
-        read.unwrap();
-        amended
-    });
-    assert!(amended.is_none());
+    let (held_sender, held) = mpsc::channel();
+    let (release, released) = mpsc::channel::<()>();
+    // The store thread calls this after its commit, and takes no request until it returns.
+    let hold = move |_: &[_]| {
+        held_sender.send(()).unwrap();
+        released.recv().unwrap_err();
+    };
+    drop(store.replication(Replication::Derive(Derive::Build), 0, hold));
+    held.recv().unwrap();
+
+    let log = store.event_log();
+    let amended = log.append(vec![overridden(1, "d".to_owned())]);
+    assert!(amended.now_or_never().is_none());
+    // This reads the old verdict, and queues its summary behind the amendment.
+    check_submissions(&store);
+    assert_eq!(store.was_amendment_applied("d").unwrap(), None);
+    drop(release);
     store.build_step().await.unwrap();
+
+    let found = store.attempts_of(&"tenant".into(), &"ada".into(), usize::MAX);
+    assert_eq!(found.unwrap().single_reads, 32, "no summary was stored");
     assert_eq!(store.was_amendment_applied("d").unwrap(), Some(true));
     check_submissions(&store);
 }
