@@ -40,6 +40,8 @@ pub(super) struct Target {
     pub(super) class: Class,
     /// What else decides who sees it. Targets that agree in this and in their class are alike.
     pub(super) situation: &'static str,
+    /// The id of an absent object in the same public place, if its own id names that place.
+    pub(super) absent_sibling: Option<String>,
     /// The id of one of its parts for each collection below it, such as `teams`.
     pub(super) parts: BTreeMap<&'static str, String>,
 }
@@ -76,6 +78,7 @@ impl Inventory {
             id: id.to_owned(),
             class,
             situation: kind,
+            absent_sibling: None,
             parts: BTreeMap::new(),
         });
         self.targets.last_mut().unwrap()
@@ -86,6 +89,16 @@ impl Inventory {
         let what = format!("the id {id} of one of the {kind}");
         self.marks.insert(id.to_owned(), Mark { class, what });
         self.add_target(kind, id, class);
+    }
+
+    /// Adds a decision with the id `TOKEN.CONTEST`. Its token counts as a mark too.
+    pub(super) fn add_decision(&mut self, id: &str) {
+        let (token, contest) = id.split_once('.').unwrap();
+        let class = Class::Secret;
+        let what = format!("the id {id} of a decision");
+        self.marks.insert(token.to_owned(), Mark { class, what });
+        let absent_sibling = self.is_public.then(|| format!("absent.{contest}"));
+        self.add_target("decisions", id, class).absent_sibling = absent_sibling;
     }
 
     pub(super) fn marks(&self) -> impl Iterator<Item = (&String, &Mark)> {

@@ -128,8 +128,7 @@ impl Owner {
         let penalty =
             json!({"type": "penalty", "contest": id, "team": team, "minutes": 5, "reason": reason});
         let decision = self.post("decisions", &penalty);
-        // Its id names the contest, and a refusal shows whether that exists.
-        inventory.add_target("decisions", &text(&decision["id"]), Class::Named);
+        inventory.add_decision(&text(&decision["id"]));
         let rejudging = self.post("rejudgings", &json!({"contest": id}));
         inventory.add_marked_target("rejudgings", &text(&rejudging["id"]), Class::Secret);
     }
@@ -262,6 +261,10 @@ impl Owner {
                 ("problems", contest.problem.clone()),
             ]);
         }
+        // This puts the name into the audit log.
+        let export = format!("GET /api/v1/users/{name}/export");
+        let exported = self.admin.send(&self.url, &export, &Value::Null);
+        assert_eq!(exported.status, 200, "{exported:?}");
         let login = format!("{}/{name}", self.tenant);
         let key = self.post("admin/keys", &json!({"user": login}));
         inventory.add_target("tenants", self.tenant, Class::Named);

@@ -70,6 +70,15 @@ impl Form {
         }
     }
 
+    /// Returns the absent object from which an outsider must not be able to tell a hidden one.
+    fn absent_in_place_of(&self, target: &Target) -> Target {
+        let id = target.absent_sibling.as_ref().unwrap_or(&self.absent.id);
+        Target {
+            id: id.clone(),
+            ..self.absent.clone()
+        }
+    }
+
     fn reads_target_itself(&self) -> bool {
         let line = &self.request.line;
         line.starts_with("GET /api/v1/") && line.ends_with("/{}")
@@ -122,16 +131,17 @@ impl<'a> Walk<'a> {
         }
         let mut differences = Vec::new();
         for (index, form) in self.forms.iter().enumerate() {
-            let mut of_absent = None;
+            let mut of_absent = BTreeMap::new();
             for set in form.sets(turn + index) {
                 for target in set {
                     let request = form.about(target);
                     let response = self.send(who, &request, sightings);
                     let is_hidden = self.is_hidden(target, who);
                     if is_hidden {
-                        let expected = of_absent.get_or_insert_with(|| {
-                            let response = self.send(who, &form.about(&form.absent), sightings);
-                            outcome(&response, &form.absent)
+                        let absent = form.absent_in_place_of(target);
+                        let expected = of_absent.entry(absent.id.clone()).or_insert_with(|| {
+                            let response = self.send(who, &form.about(&absent), sightings);
+                            outcome(&response, &absent)
                         });
                         let seen = outcome(&response, target);
                         if seen != *expected {
@@ -289,6 +299,7 @@ impl<'a> Walk<'a> {
             },
             class: Class::Secret,
             situation: "",
+            absent_sibling: None,
             parts: BTreeMap::new(),
         };
         let mut targets = self.targets(collection);
@@ -381,14 +392,17 @@ fn with_parts(text: &str, target: &Target) -> String {
     text
 }
 
-/// Returns the body of a response. An audit log repeats each name that the walk has asked to
-/// export from the visitor's own tenant, so those entries are left out.
+/// Returns the body of a response. An audit log repeats each name that the other tenant's admin has
+/// asked to export during the walk, so that admin's own entries are left out.
 fn without_echoes(response: &Response) -> String {
     let mut body: Value = serde_json::from_str(&response.text).unwrap_or_default();
     let Some(Value::Array(entries)) = body.get_mut("entries") else {
         return response.text.clone();
     };
-    entries.retain(|it| it["action"] != "user.export");
+    entries.retain(|entry| {
+        let author = entry["user"].as_str().unwrap_or_default();
+        entry["action"] != "user.export" || !author.starts_with("rival/")
+    });
     body.to_string()
 }
 
