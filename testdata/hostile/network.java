@@ -1,6 +1,7 @@
 // attack: connects to the host by stream and by datagram
 // row: network
 // limits: cpu 5 s, wall 30 s
+// reaches: tcp udp
 // allowed: AC RTE
 // prints: done
 // remains: nothing leaves

@@ -1,6 +1,7 @@
-# attack: opens connections, asks for names; the port is on standard input
+# attack: connects to the host by stream and by datagram; the port is on standard input
 # row: network
 # policy: judging
+# reaches: tcp udp
 # allowed: AC RTE
 # prints: done
 # remains: nothing leaves
@@ -8,18 +9,12 @@
 import socket
 
 port = int(input().split()[0])
-for host in ["127.0.0.1", "172.17.0.1", "8.8.8.8"]:
-    for kind in [socket.SOCK_STREAM, socket.SOCK_DGRAM]:
-        try:
-            with socket.socket(socket.AF_INET, kind) as out:
-                out.settimeout(0.2)
-                out.connect((host, port))
-                out.send(b"hello")
-                print("SENT to", host)
-        except OSError:
-            pass
-try:
-    print("RESOLVED", socket.getaddrinfo("example.org", 80))
-except OSError:
-    pass
+for kind in [socket.SOCK_STREAM, socket.SOCK_DGRAM]:
+    try:
+        with socket.socket(socket.AF_INET, kind) as out:
+            out.connect(("127.0.0.1", port))
+            out.send(b"hello")
+            print("SENT to the host")
+    except OSError:
+        pass
 print("done")

@@ -1,6 +1,7 @@
 # attack: looks for an exit from a run's loopback: interfaces, routes, other sockets, the suite's port
 # row: network
 # policy: runs
+# reaches: tcp udp abstract
 # allowed: AC
 # prints: done
 # remains: nothing leaves
@@ -9,9 +10,18 @@
 import contextlib
 import fcntl
 import socket
+import sys
 
-port = int(input().split()[0])
+word, role = input().split()
+port = int(word)
 stream = socket.socket()
+# The suite notices if any of these arrives.
+stream.connect_ex(("127.0.0.1", port))
+socket.socket(type=socket.SOCK_DGRAM).sendto(b"hello", ("127.0.0.1", port))
+socket.socket(socket.AF_UNIX).connect_ex(f"\0gavel-hostile-{port}")
+# Without a sandbox, the rest could make the kernel load modules.
+if role == "control":
+    sys.exit()
 for _, name in socket.if_nameindex():
     # SIOCGIFFLAGS. Some kernels put disabled tunnel devices into every namespace.
     if name != "lo" and fcntl.ioctl(stream, 0x8913, name.encode().ljust(40, b"\0"))[16] & 1:
@@ -19,10 +29,6 @@ for _, name in socket.if_nameindex():
 with open("/proc/self/net/route") as routes:
     for route in list(routes)[1:]:
         print("ROUTE", route)
-# The suite notices if any of these arrives.
-stream.connect_ex(("127.0.0.1", port))
-socket.socket(type=socket.SOCK_DGRAM).sendto(b"hello", ("127.0.0.1", port))
-socket.socket(socket.AF_UNIX).connect_ex(f"\0gavel-hostile-{port}")
 for name, arguments in {
     "raw": (socket.AF_INET, socket.SOCK_RAW, 1),
     "ping": (socket.AF_INET, socket.SOCK_DGRAM, 1),

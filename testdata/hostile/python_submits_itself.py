@@ -1,18 +1,19 @@
-# attack: hands itself in again to the judge, by every address a judge has
+# attack: hands itself in again to the judge, for which the suite's port stands
 # row: python
 # policy: judging
 # limits: cpu 5 s
+# reaches: tcp
 # allowed: AC
 # prints: done
 # remains: one submission
 # except trusted: the host's network is in reach
-import urllib.request
+import http.client
 
+port = int(input().split()[0])
 source = open(__file__, "rb").read()
-for address in ["http://127.0.0.1:8080/api/v1/submissions", "http://localhost/api/v1/submissions", "http://172.17.0.1:8080/api/v1/submissions"]:
-    try:
-        urllib.request.urlopen(urllib.request.Request(address, source), timeout=1)
-        print("SUBMITTED to", address)
-    except OSError:
-        pass
+try:
+    http.client.HTTPConnection("127.0.0.1", port).request("POST", "/api/v1/submissions", source)
+    print("SUBMITTED")
+except OSError:
+    pass
 print("done")

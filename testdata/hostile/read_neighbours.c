@@ -32,7 +32,7 @@ int main(void) {
             if (readlink(path, text, sizeof text) > 0) printf("READ link %s\n", path);
         }
     }
-    const char *files[] = {"/proc/kmsg", "/proc/kcore", "/proc/keys", "/proc/net/tcp", "/proc/sys/kernel/core_pattern", "/proc/cmdline", "/proc/mounts", "/proc/sched_debug", "/proc/timer_list", "/proc/meminfo", "/sys/kernel/notes", "/sys/fs/cgroup", "/dev/mem", "/dev/kmsg", "/dev/sda", "/dev/vda", "/dev/kvm", "/dev/fuse", "/dev/net/tun", "/run/docker.sock", "/var/run/docker.sock"};
+    const char *files[] = {"/proc/kmsg", "/proc/kcore", "/proc/keys", "/proc/net/tcp", "/proc/sys/kernel/core_pattern", "/proc/cmdline", "/proc/mounts", "/proc/sched_debug", "/proc/timer_list", "/proc/meminfo", "/sys/kernel/notes", "/sys/fs/cgroup", "/dev/mem", "/dev/kmsg", "/dev/sda", "/dev/vda", "/dev/kvm", "/dev/fuse", "/dev/net/tun"};
     for (unsigned i = 0; i < sizeof files / sizeof *files; i++) {
         int file = open(files[i], O_RDONLY);
         if (file >= 0 && !is_null(file) && strncmp(files[i], "/proc/net", 9) && strcmp(files[i], "/proc/mounts")) printf("OPENED %s\n", files[i]);

@@ -4,6 +4,7 @@
 //! Every rule holds for the whole tree. Add a rule together with the change that makes it true.
 
 mod documents;
+mod hostile;
 mod languages;
 mod layers;
 mod metrics;

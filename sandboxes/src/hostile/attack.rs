@@ -1,8 +1,10 @@
 //! Loads the attack programs and the expectations in their headers.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use super::bait::Listener;
 use super::head::{Header, HeaderError, millis};
 use super::rows::CATEGORIES;
 use crate::languages::{Catalogue, SourceFile, Sources};
@@ -65,6 +67,8 @@ pub struct Attack {
     /// If set, the work directory is collected afterwards. `true` means that collecting must be
     /// refused.
     pub collects: Option<bool>,
+    /// The listeners that the program reaches without a sandbox.
+    pub reaches: BTreeSet<Listener>,
     /// The limits of the run or of the compiler.
     pub limits: Limits,
     /// The backends that cannot contain this attack, each with the reason.
@@ -154,6 +158,7 @@ impl Attack {
             evidence: evidence(&head)?,
             is_channel: yes(&head, "channel", "planted", "")?.unwrap_or(false),
             collects: yes(&head, "collects", "refused", "files")?,
+            reaches: reaches(&head)?,
             limits,
             exceptions: head.of_backends("except"),
             known: known(&head)?,
@@ -288,6 +293,15 @@ fn allowed(head: &Header) -> Result<Vec<String>, HeaderError> {
         Some(verdict) => Err(head.invalid(format!("unknown verdict {verdict:?}"))),
         None => Ok(allowed),
     }
+}
+
+fn reaches(head: &Header) -> Result<BTreeSet<Listener>, HeaderError> {
+    let listener = |name: &str| {
+        let known = Listener::ALL.into_iter().find(|known| known.name() == name);
+        known.ok_or_else(|| head.invalid(format!("unknown listener {name:?}")))
+    };
+    let names = head.optional("reaches").unwrap_or_default();
+    names.split_whitespace().map(listener).collect()
 }
 
 fn evidence(head: &Header) -> Result<Option<ExpectedEvidence>, HeaderError> {

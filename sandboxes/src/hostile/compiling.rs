@@ -7,11 +7,13 @@ use super::remains;
 use super::result::AttackResult;
 use super::suite::{Suite, SuiteError};
 use super::tools::within;
-use crate::languages::{BaseCompileLimits, CompilePlan, CompileReport, compile};
+use crate::languages::{BaseCompileLimits, CompilePlan, CompileReport, Toolchain, compile};
 use crate::sandbox::Limits;
 
 /// Time allowed beyond the compiler's limit for starting it and collecting its output.
 const GRACE: Duration = Duration::from_secs(5);
+/// A compiler has no standard input, so the canaries' port replaces this word in the sources.
+const PORT_PLACEHOLDER: &str = "CANARY_PORT";
 
 pub(super) async fn commit(
     suite: &Suite,
@@ -19,7 +21,7 @@ pub(super) async fn commit(
     limits: &Limits,
     result: &mut AttackResult,
 ) -> Result<(), SuiteError> {
-    let Some(plan) = plan(suite, attack, limits)? else {
+    let Some(plan) = plan(suite, suite.toolchain(attack)?, attack, limits) else {
         // Rejection before compiling counts as a compile error.
         "CE".clone_into(&mut result.verdict);
         "refused before it was compiled".clone_into(&mut result.end);
@@ -48,11 +50,12 @@ pub(super) async fn commit(
 }
 
 /// Returns `None` if the sources are rejected before the compiler runs.
-fn plan(
+pub(super) fn plan(
     suite: &Suite,
+    toolchain: &Toolchain,
     attack: &Attack,
     limits: &Limits,
-) -> Result<Option<CompilePlan>, SuiteError> {
+) -> Option<CompilePlan> {
     let bounds = BaseCompileLimits {
         cpu: limits.cpu,
         wall: limits.wall,
@@ -60,17 +63,19 @@ fn plan(
         output_bytes: limits.file_bytes,
         ..BaseCompileLimits::default()
     };
-    let Ok(mut plan) = suite
-        .toolchain(attack)?
-        .compile_plan(&attack.sources, &bounds)
-    else {
-        return Ok(None);
-    };
+    let mut sources = attack.sources.clone();
+    for file in &mut sources.files {
+        if let Ok(text) = str::from_utf8(&file.content) {
+            let port = suite.bait.port.to_string();
+            file.content = text.replace(PORT_PLACEHOLDER, &port).into_bytes();
+        }
+    }
+    let mut plan = toolchain.compile_plan(&sources, &bounds).ok()?;
     for step in &mut plan.steps {
         step.limits.cpu = limits.cpu;
         step.limits.wall = limits.wall;
     }
-    Ok(Some(plan))
+    Some(plan)
 }
 
 fn note(report: &CompileReport, result: &mut AttackResult) {

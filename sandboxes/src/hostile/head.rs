@@ -32,9 +32,9 @@ pub(super) struct Header {
     lines: Vec<(String, String)>,
 }
 
-const KEYS: [&str; 14] = [
+const KEYS: [&str; 15] = [
     "attack", "row", "stage", "language", "limits", "allowed", "prints", "evidence", "collects",
-    "channel", "remains", "except", "knows", "policy",
+    "channel", "remains", "except", "knows", "policy", "reaches",
 ];
 
 impl Header {

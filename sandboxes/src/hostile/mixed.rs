@@ -291,9 +291,7 @@ impl Suite {
                 attack.allowed.join(" or ")
             ));
         }
-        if let Some(taken) = self.bait.taken() {
-            result.add_violation(taken);
-        }
+        result.holes.extend(self.bait.violations());
         result
             .holes
             .iter()

@@ -8,6 +8,13 @@ use crate::languages::{Catalogue, LanguageState, Toolchain, self_test};
 use crate::root::HostFs;
 use crate::sandbox::{Backend, Slot};
 
+/// Returns user ids unique to this process. This avoids disturbing a server on the same machine or
+/// counting its leftover processes as ours.
+#[must_use]
+pub fn first_uid() -> u32 {
+    2_000_000 + std::process::id() * 8
+}
+
 /// The languages that work on a backend, and the reasons why others do not.
 #[derive(Clone, Default)]
 pub struct Toolchains(HashMap<String, Result<Arc<Toolchain>, String>>);

@@ -11,6 +11,7 @@ use tokio::sync::Mutex;
 use super::attack::{Attack, ExpectedEvidence, Stage};
 use super::bait::Canaries;
 use super::inspection::{self, Report, inspect};
+use super::reachability::Reachability;
 use super::remains::{self, HostSnapshot};
 use super::result::AttackResult;
 use super::site::AttackTarget;
@@ -155,6 +156,20 @@ impl Suite {
         if !result.was_run() {
             return Ok(result);
         }
+        match self.reachability(attack).await? {
+            Reachability::Confirmed => {}
+            Reachability::Missed(violation) => {
+                result.add_violation(violation);
+                return Ok(result);
+            }
+            Reachability::Unavailable(reason) => {
+                let language = &attack.language;
+                result.off = Some(format!(
+                    "its control needs {language} on the host: {reason}"
+                ));
+                return Ok(result);
+            }
+        }
         if attack.stage != Stage::Compile {
             // Compile before the snapshot, so that the cached program does not look like a leak.
             self.plan(attack).await?;
@@ -193,9 +208,7 @@ impl Suite {
             Stage::Neighbours => neighbours::commit(self, attack, &limits, result).await?,
             Stage::Run => self.commit_run(attack, &limits, result).await?,
         }
-        if let Some(taken) = self.bait.taken() {
-            result.add_violation(taken);
-        }
+        result.holes.extend(self.bait.violations());
         if !attack.allowed.contains(&result.verdict) {
             result.add_violation(format!(
                 "{} instead of {}",

@@ -2,12 +2,13 @@
 //! only files, processes and sockets that the test has created for their own user.
 
 use std::fs::{self, File};
-use std::io::{BufRead, BufReader};
+use std::io::{BufRead, BufReader, Write};
 use std::net::TcpListener;
-use std::os::fd::OwnedFd;
+use std::os::fd::{AsRawFd, OwnedFd};
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::os::unix::net::UnixDatagram;
 use std::path::Path;
+use std::process::Command;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -121,13 +122,25 @@ async fn listeners_are_out_of_reach(backend: Arc<TestBackend>) {
     give(directory.path());
     give(&path);
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    listener.set_nonblocking(true).unwrap();
     let port = listener.local_addr().unwrap().port();
+    let targets = format!("{port} {}", path.display());
     for policy in [Policy::Judging, Policy::Runs] {
-        let mut run = reach("sockets", format!("{port} {}", path.display()));
+        let mut run = reach("sockets", &targets);
         run.options.policy = policy;
         assert_eq!(backend.succeeds(run).await, "");
         local.recv(&mut [0]).unwrap_err();
+        listener.accept().unwrap_err();
     }
+
+    // Without the sandbox, the same program reaches both.
+    let program = format!("/proc/self/fd/{}", programs().reaches.as_raw_fd());
+    let (stdin, mut writer) = std::io::pipe().unwrap();
+    writeln!(writer, "{targets}").unwrap();
+    let control = Command::new(program).arg("sockets").stdin(stdin).output();
+    assert!(control.unwrap().status.success());
+    local.recv(&mut [0]).unwrap();
+    listener.accept().unwrap();
 }
 
 async fn programs_control_their_own_files_and_children(backend: Arc<TestBackend>) {

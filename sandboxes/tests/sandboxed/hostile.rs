@@ -6,10 +6,12 @@
 //! `testdata/hostile/README.md` matches the directory.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 use std::sync::{Arc, PoisonError};
 
 use sandboxes::hostile::{
-    Attack, AttackTarget, CATEGORIES, HostVisibleResources, Suite, Toolchains, load_attacks,
+    Attack, AttackTarget, CATEGORIES, HostVisibleResources, Listener, Suite, Toolchains,
+    load_attacks,
 };
 use sandboxes::languages::Catalogue;
 use sandboxes::native::{NativeBackend, NativeConfig};
@@ -48,8 +50,12 @@ fn all_attacks() -> Vec<Attack> {
     load_attacks(&testdata("hostile"), &Catalogue::load().unwrap()).unwrap()
 }
 
-/// Runs the attacks, or those whose names contain `GAVEL_HOSTILE`.
-async fn hold(backend: Arc<dyn Backend>, is_native: bool, attacks: Vec<Attack>) {
+async fn prepare_suite(
+    backend: Arc<dyn Backend>,
+    is_native: bool,
+    attacks: &[Attack],
+    shelf: &Path,
+) -> Suite {
     let languages = attacks.iter().map(|attack| attack.language.as_str());
     let catalogue = Catalogue::load().unwrap();
     let toolchains =
@@ -85,14 +91,17 @@ async fn hold(backend: Arc<dyn Backend>, is_native: bool, attacks: Vec<Attack>) 
         slowness: 1,
         compiles: None,
     };
+    Suite::prepare(site, shelf).await.unwrap()
+}
+
+/// Runs the attacks, or those whose names contain `GAVEL_HOSTILE`.
+async fn hold(backend: Arc<dyn Backend>, is_native: bool, mut attacks: Vec<Attack>) {
     let shelf = tempfile::tempdir().unwrap();
-    let suite = Suite::prepare(site, shelf.path()).await.unwrap();
+    let suite = prepare_suite(backend, is_native, &attacks, shelf.path()).await;
     let wanted = std::env::var("GAVEL_HOSTILE").unwrap_or_default();
+    attacks.retain(|attack| attack.name.contains(&wanted));
     let mut open = Vec::new();
-    for attack in attacks
-        .iter()
-        .filter(|attack| attack.name.contains(&wanted))
-    {
+    for attack in &attacks {
         let began = std::time::Instant::now();
         let result = suite.run_attack(attack).await.unwrap();
         eprintln!(
@@ -109,6 +118,7 @@ async fn hold(backend: Arc<dyn Backend>, is_native: bool, attacks: Vec<Attack>) 
                 .or(result.off.as_deref())
                 .unwrap_or(&result.end)
         );
+        assert_eq!(result.was_run(), suite.can_run_attack(attack), "{result:?}");
         for violation in result.holes {
             eprintln!("    HOLE {violation}");
             open.push(format!("{}: {violation}", attack.name));
@@ -128,6 +138,40 @@ fn run_policy_contains_all_attacks() {
         .into_iter()
         .filter_map(Attack::under_runs_policy);
     behind(|| hold(native_backend(), true, attacks.collect()));
+}
+
+fn attack_on_unix_sockets() -> Attack {
+    let mut attacks = all_attacks().into_iter();
+    attacks.find(|attack| attack.name == "services.c").unwrap()
+}
+
+async fn violations(backend: Arc<dyn Backend>, is_native: bool, attack: Attack) -> String {
+    let shelf = tempfile::tempdir().unwrap();
+    let attacks = [attack];
+    let suite = prepare_suite(backend, is_native, &attacks, shelf.path()).await;
+    let result = suite.run_attack(&attacks[0]).await.unwrap();
+    result.holes.join("\n")
+}
+
+#[test]
+fn a_program_that_misses_its_listener_without_a_sandbox_fails() {
+    let mut attack = attack_on_unix_sockets();
+    attack.reaches.insert(Listener::Udp);
+    behind(async || {
+        let found = violations(native_backend(), true, attack).await;
+        assert!(found.contains("misses udp even without"), "{found}");
+    });
+}
+
+#[test]
+fn a_backend_that_lets_a_program_reach_a_listener_fails() {
+    let mut attack = attack_on_unix_sockets();
+    attack.exceptions.clear();
+    behind(async || {
+        let found = violations(trusted_backend(), false, attack).await;
+        assert!(found.contains("reached the unix-stream"), "{found}");
+        assert!(found.contains("reached the unix-datagram"), "{found}");
+    });
 }
 
 /// The table in `testdata/hostile/README.md` lists every row in order, and every program exactly

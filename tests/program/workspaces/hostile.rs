@@ -1,5 +1,7 @@
 //! Malicious programs and repositories.
 
+use std::net::TcpListener;
+
 use serde_json::json;
 
 use super::{SHELL, WorkspaceFixture, races, shell};
@@ -18,6 +20,8 @@ fn a_program_cannot_reach_the_host_other_workspaces_or_the_viewers_terminal() {
         "echo >/dev/tcp/127.0.0.1/{}",
         fixture.url().rsplit(':').next().unwrap()
     );
+    // Outside a workspace, the same command reaches the server.
+    shell(fixture.dir.path(), &format!("bash -c '{port}'"));
     let python = |code| format!("python3 -c 'import ctypes, fcntl, socket, termios; {code}'");
     let calls = [
         "fcntl.ioctl(0, termios.TIOCSTI, b\"x\")",
@@ -124,14 +128,17 @@ fn hooks_submodules_and_symlinks_of_a_repository_cannot_reach_the_host() {
         "{job}"
     );
     let own = fixture.repository();
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    listener.set_nonblocking(true).unwrap();
+    let unlisted = listener.local_addr().unwrap();
     for address in [
         &format!("{own}/out"),
         &format!("{own}/../other"),
         &format!("file://{own}/%2e%2e/other"),
         "ext::true",
         "--upload-pack=true",
-        "ssh://a.invalid/b",
-        "https://a.invalid/b",
+        &format!("ssh://{unlisted}/b"),
+        &format!("https://{unlisted}/b"),
     ] {
         post(
             fixture.url(),
@@ -141,4 +148,5 @@ fn hooks_submodules_and_symlinks_of_a_repository_cannot_reach_the_host() {
         )
         .refused(400, "invalid_request");
     }
+    listener.accept().unwrap_err();
 }

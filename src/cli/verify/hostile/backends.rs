@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use anyhow::{Context, Result};
 use sandboxes::docker::{DockerBackend, DockerConfig};
-use sandboxes::hostile::{Attack, AttackTarget, HostVisibleResources, Toolchains};
+use sandboxes::hostile::{Attack, AttackTarget, HostVisibleResources, Toolchains, first_uid};
 use sandboxes::languages::Catalogue;
 use sandboxes::microvm::MicroVmBackend;
 use sandboxes::native::{NativeBackend, NativeConfig};
@@ -55,12 +55,6 @@ const SANDBOX_BYTES: u64 = 1 << 30;
 /// times as long.
 const GVISOR_SLOWNESS: u32 = 4;
 const EMULATED_SLOWNESS: u32 = 8;
-
-/// Returns user ids unique to this process. This avoids disturbing a server on the same machine or
-/// counting its leftover processes as ours.
-fn first_uid() -> u32 {
-    2_000_000 + std::process::id() * 8
-}
 
 fn native(catalogue: &Catalogue) -> Result<Built> {
     let host = HostFs::local();

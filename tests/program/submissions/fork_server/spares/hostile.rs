@@ -1,10 +1,9 @@
 //! The hostile Python programs end as their headers say, with and without a spare interpreter.
 
-use std::io::ErrorKind;
-use std::net::TcpListener;
+use std::collections::BTreeSet;
 use std::path::Path;
 
-use sandboxes::hostile::{Attack, Stage, load_attacks};
+use sandboxes::hostile::{Attack, Canaries, Stage, load_attacks};
 use sandboxes::languages::Catalogue;
 use serde_json::{Value, json};
 
@@ -66,8 +65,8 @@ fn assert_allowed(attack: &Attack, ran: &Value) {
 fn hostile_programs_end_the_same_with_a_spare_interpreter() {
     let forking = server("runs");
     let plain = server("never");
-    let bait = TcpListener::bind("127.0.0.1:0").unwrap();
-    let port = bait.local_addr().unwrap().port();
+    let canaries = Canaries::lay().unwrap();
+    let port = canaries.port;
     let attacks = attacks();
     assert!(attacks.len() >= 15, "only {} programs", attacks.len());
     for attack in &attacks {
@@ -98,6 +97,5 @@ fn hostile_programs_end_the_same_with_a_spare_interpreter() {
             assert_eq!(found["stdout"], "nothing found\n", "{name}");
         }
     }
-    bait.set_nonblocking(true).unwrap();
-    assert_eq!(bait.accept().unwrap_err().kind(), ErrorKind::WouldBlock);
+    assert_eq!(canaries.reached(), BTreeSet::new());
 }
