@@ -32,6 +32,8 @@ name: gavel
 x-gavel: &gavel
   image: ${GAVEL_IMAGE:-gavel:latest}
   restart: always
+  # Reaps orphaned processes, which Gavel would otherwise inherit as the container's first process.
+  init: true
   depends_on:
     rabbitmq:
       condition: service_healthy
