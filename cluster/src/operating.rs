@@ -15,7 +15,7 @@ mod self_check;
 mod status;
 
 pub use clocks::{ClockOffsetSamples, GatewayClock};
-pub use faults::{Fault, FaultKind, SILENCE_THRESHOLD_MS};
+pub use faults::{Fault, FaultKind};
 pub use pauses::AnnouncedPause;
 pub use secrets::{SecretCheck, SecretKind};
 pub use self_check::SelfCheck;

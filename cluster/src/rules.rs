@@ -16,6 +16,7 @@ pub mod leadership;
 pub mod outbox;
 pub mod passing;
 pub mod presence;
+pub mod reception;
 pub mod replica;
 pub mod sickness;
 pub mod sweeper;

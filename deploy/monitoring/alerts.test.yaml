@@ -148,6 +148,20 @@ tests:
             exp_annotations:
               summary: Jobs wait, and the slots that are needed do not arrive.
 
+  # During an alarm of the broker, more slots would not help.
+  - interval: 1m
+    input_series:
+      - series: gavel_slots_needed{job="gavel",instance="a",pool="container",scope="cluster"}
+        values: 8x60
+      - series: gavel_pool_running{job="gavel",instance="a",pool="container",scope="cluster"}
+        values: 2x60
+      - series: gavel_pool_ready{job="gavel",instance="a",priority="normal",pool="container",scope="cluster"}
+        values: 30x60
+      - series: gavel_broker_blocked{job="gavel",instance="a"}
+        values: 1x60
+    alert_rule_test:
+      - {eval_time: 38m, alertname: GavelScalingFailed, exp_alerts: []}
+
   - interval: 1m
     input_series:
       - series: gavel_store_commit_seconds_bucket{job="gavel",instance="a",le="0.1"}

@@ -111,6 +111,7 @@ groups:
             gavel_slots_needed > max_over_time(gavel_pool_running[5m])
             and sum without (priority) (gavel_pool_ready) > 0
           )
+          unless on (job) gavel_broker_blocked == 1
         for: 15m
         labels: {severity: critical}
         annotations:

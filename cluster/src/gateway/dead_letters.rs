@@ -176,6 +176,7 @@ async fn end_unless_judged(
     // After this delay, a judgehost that is running the job has announced it, and one that crashed
     // has been forgotten.
     tokio::time::sleep(Duration::from_millis(FORGET_AFTER)).await;
+    members.wait_for_discovery().await;
     if members.is_judged(judgement) || shared.store.has_verdict(judgement).unwrap_or(false) {
         return;
     }

@@ -114,8 +114,11 @@ impl Gauges {
             return Ok(());
         }
         self.sampled_at = now;
-        self.compare_speeds(members);
-        let running = running(members);
+        // While judgehosts cannot be heard, the gauges that depend on them keep their values.
+        let running = members.is_discovery_complete().then(|| running(members));
+        if running.is_some() {
+            self.compare_speeds(members);
+        }
         for kind in KINDS {
             let mut ready = 0;
             for priority in PRIORITIES {
@@ -132,6 +135,7 @@ impl Gauges {
             metrics::gauge!("gavel_pool_deferred", "pool" => kind.name(), "scope" => "cluster")
                 .set(deferred as f64);
             ready += deferred;
+            let Some(running) = &running else { continue };
             let running = running.get(&kind).copied().unwrap_or(0);
             metrics::gauge!("gavel_pool_running", "pool" => kind.name(), "scope" => "cluster")
                 .set(running as f64);

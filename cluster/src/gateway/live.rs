@@ -103,7 +103,7 @@ pub async fn announce_and_listen(parts: MemberAnnouncerDependencies) {
             if let Err(error) = listen(&parts, &connection, now).await {
                 tracing::debug!(%error, "lost the connection to the live exchange");
             }
-            parts.members.listens(false);
+            parts.members.stop_listening();
             tokio::time::sleep(PAUSE).await;
         }
     };
@@ -148,10 +148,10 @@ async fn listen(
     now: &Notify,
 ) -> Result<(), lapin::Error> {
     let channel = connection.create_channel().await?;
-    let what = if parts.receives_all {
-        &["run.#", "host.#"][..]
+    let (role, what) = if parts.receives_all {
+        (Role::Gateway, &["run.#", "host.#"][..])
     } else {
-        &["host.gateway.#"][..]
+        (Role::Judgehost, &["host.gateway.#"][..])
     };
     let queue = parts
         .topology
@@ -163,7 +163,7 @@ async fn listen(
         ..BasicConsumeOptions::default()
     };
     let mut live = start_consumer(&channel, &queue, options, FieldTable::default()).await?;
-    parts.members.listens(true);
+    parts.members.start_listening(role);
     now.notify_one();
     let exchange = parts.topology.live_progress_exchange();
     while let Some(delivery) = live.next().await {

@@ -4,12 +4,13 @@ use std::collections::BTreeSet;
 
 use actors::pool::PoolKind;
 use judging::ids::SubmissionId;
-use supervision::clock::SystemClock;
+use supervision::clock::{ManualClock, SystemClock};
 use uuid::Uuid;
 
 use super::*;
 use crate::protocol::PROTOCOL;
 use crate::rules::passing::HostAvailability;
+use crate::rules::reception::ROUND_MS;
 
 fn announcement(role: Role, name: &str) -> Announcement {
     Announcement {
@@ -82,9 +83,32 @@ fn only_the_token_of_a_gateway_is_accepted() {
     assert!(!members.is_gateway_token(b""));
 }
 
+/// Returns the view of a gateway that has heard only itself, for long enough to know all members.
+fn listening_gateway() -> (Arc<ManualClock>, Arc<Members>) {
+    let clock = Arc::new(ManualClock::new(Timestamp(0)));
+    let members = Members::new(clock.clone(), Vec::new());
+    members.start_listening(Role::Gateway);
+    clock.advance(Duration::from_millis(ROUND_MS));
+    let mut own = announcement(Role::Gateway, "own");
+    own.status.instance = members.process_instance_id();
+    own.languages.clear();
+    members.record_announcement(own);
+    (clock, members)
+}
+
+/// A job that no judgehost can take ends as a judge error.
+#[test]
+fn judgehost_may_be_available_while_no_announcement_arrives() {
+    let (clock, members) = listening_gateway();
+    let who = || members.who_judges(PoolKind::Container, &"c".into(), &BTreeSet::new());
+    assert_eq!(who().0, HostAvailability::Nobody);
+    clock.advance(Duration::from_secs(60));
+    assert_eq!(who().0, HostAvailability::Later);
+}
+
 #[test]
 fn availability_distinguishes_judging_now_from_judging_later() {
-    let members = Members::new(SystemClock::shared(), Vec::new());
+    let (_clock, members) = listening_gateway();
     let unable = BTreeSet::from(["small".to_owned()]);
     let check = |language: &str, expected| {
         let who = members.who_judges(PoolKind::Container, &language.into(), &unable);

@@ -14,17 +14,17 @@ use supervision::clock::Clock;
 use tokio::sync::watch;
 
 use super::AnnouncedToolchain;
-use crate::operating::{MemberStatus, SILENCE_THRESHOLD_MS, SelfCheckResults};
+use crate::operating::{MemberStatus, SelfCheckResults};
 use crate::protocol::ForeignMember;
 use crate::rules::Millis;
 use crate::rules::passing::HostAvailability;
 use crate::rules::presence::{AnnouncementKind, Member, Presence, Role};
+use crate::rules::reception::{Reception, SILENCE_THRESHOLD_MS};
 
 /// A process that has been silent for this long is considered gone.
 pub(super) const FORGET_AFTER: Millis = 15_000;
-/// After listening for this long, a process has heard from every member. It is slightly longer than
-/// the announcement interval.
-const ROUND: Millis = 2500;
+/// The interval between checks whether all members are known.
+const DISCOVERY_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The retry delay to report while all judgehosts are unfit. They do not announce when they will
 /// recover.
@@ -160,8 +160,8 @@ pub struct Members {
     pub(crate) surplus_consumers: Mutex<BTreeMap<String, usize>>,
     /// The time at which a gateway has last announced that it leads.
     led_at: AtomicU64,
-    /// The time since which this process has been receiving announcements.
-    listening: Mutex<Option<Millis>>,
+    /// It is `None` while this process has no subscription to announcements.
+    reception: Mutex<Option<Reception>>,
     /// The last member that has announced another protocol, and when.
     foreign: Mutex<Option<(ForeignMember, Millis)>>,
 }
@@ -183,7 +183,7 @@ impl Members {
             started: Mutex::default(),
             surplus_consumers: Mutex::default(),
             led_at: AtomicU64::new(0),
-            listening: Mutex::default(),
+            reception: Mutex::default(),
             foreign: Mutex::default(),
         })
     }
@@ -201,6 +201,11 @@ impl Members {
     pub(crate) fn record_announcement(&self, announcement: Announcement) -> bool {
         let mut announcement = announcement.with_valid_languages();
         let now = self.now();
+        if announcement.status.instance == self.process_instance_id()
+            && let Some(reception) = &mut *self.reception.lock()
+        {
+            reception.record_echo(now);
+        }
         let mut presence = self.presence.lock();
         let role = announcement.role;
         let name = announcement.name.clone();
@@ -253,24 +258,39 @@ impl Members {
         self.gateways.subscribe()
     }
 
-    /// Records that this process has started or stopped receiving announcements.
-    pub(crate) fn listens(&self, listens: bool) {
-        *self.listening.lock() = listens.then(|| self.now());
+    /// Records that this process has subscribed to the announcements for a role.
+    pub(crate) fn start_listening(&self, role: Role) {
+        *self.reception.lock() = Some(Reception::new(role, self.now()));
     }
 
-    /// Returns whether this process has listened long enough to know all members.
+    /// Records that the subscription has ended.
+    pub(super) fn stop_listening(&self) {
+        *self.reception.lock() = None;
+    }
+
+    /// Returns whether this process knows all members. Otherwise, as during an alarm of the broker,
+    /// nothing follows from the silence of a member.
     pub fn is_discovery_complete(&self) -> bool {
-        let since = *self.listening.lock();
-        since.is_some_and(|since| self.now().saturating_sub(since) >= ROUND)
+        let reception = *self.reception.lock();
+        reception.is_some_and(|it| it.is_complete(self.now()))
     }
 
-    /// Returns for how long this process has been listening without hearing of a leader.
+    /// Waits until this process knows all members.
+    pub async fn wait_for_discovery(&self) {
+        while !self.is_discovery_complete() {
+            tokio::time::sleep(DISCOVERY_POLL_INTERVAL).await;
+        }
+    }
+
+    /// Returns for how long this process has been receiving announcements, but none of a leader.
     pub(crate) fn time_without_leader(&self) -> Millis {
-        let Some(listening_since) = *self.listening.lock() else {
+        let now = self.now();
+        let reception = *self.reception.lock();
+        let Some(receiving_since) = reception.and_then(|it| it.uninterrupted_since(now)) else {
             return 0;
         };
         let led_at = self.led_at.load(Ordering::Relaxed);
-        self.now().saturating_sub(led_at.max(listening_since))
+        now.saturating_sub(led_at.max(receiving_since))
     }
 
     /// Notes the announcement of a member with another protocol, which counts for nothing else.
@@ -352,7 +372,10 @@ impl Members {
                 unable.remove(member.name);
             }
         });
-        let mut who = HostAvailability::Nobody;
+        let mut who = match self.is_discovery_complete() {
+            true => HostAvailability::Nobody,
+            false => HostAvailability::Later,
+        };
         let mut has_language = false;
         self.for_each_member(|member| {
             let state = member.state;

@@ -18,16 +18,14 @@ use store::records::{RecordError, Records};
 use uuid::Uuid;
 
 use super::{Members, PeerChecks, ReadBarrier};
-use crate::operating::SILENCE_THRESHOLD_MS;
 use crate::rules::presence::{MAX_MEMBERS, Role};
+use crate::rules::reception::SILENCE_THRESHOLD_MS;
 use crate::stream_log::PUBLISH_TIMEOUT;
 
 const GATEWAYS: RecordType<KnownGateway, 1> = RecordType::new(CLUSTER, "gateway/{name}");
 
 /// The interval between comparisons of the live gateways with the known ones.
 const INTERVAL: Duration = Duration::from_secs(1);
-/// The interval between checks whether all members are known.
-const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// What a gateway last announced.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -131,24 +129,19 @@ impl PeerChecks {
 
 /// Waits until this process has heard from all live members.
 pub(super) async fn await_members(members: &Members) -> Result<(), RecordError> {
-    let known = tokio::time::timeout(PUBLISH_TIMEOUT, async {
-        while !members.is_discovery_complete() {
-            tokio::time::sleep(POLL_INTERVAL).await;
-        }
-    });
+    let known = tokio::time::timeout(PUBLISH_TIMEOUT, members.wait_for_discovery());
     known.await.map_err(|_| RecordError::Write(LogError::Busy))
 }
 
 /// Adds the live gateways to the known ones, and marks the silent ones. Runs forever.
 pub async fn record_live_gateways(
-    name: String,
     records: Records,
     members: Arc<Members>,
     barrier: Arc<ReadBarrier>,
 ) {
     loop {
         if barrier.check_freshness().is_ok()
-            && let Err(error) = update(&name, &records, &members).await
+            && let Err(error) = update(&records, &members).await
         {
             tracing::debug!(%error, "failed to store the known gateways; will retry");
         }
@@ -156,7 +149,7 @@ pub async fn record_live_gateways(
     }
 }
 
-async fn update(own_name: &str, records: &Records, members: &Members) -> Result<(), RecordError> {
+async fn update(records: &Records, members: &Members) -> Result<(), RecordError> {
     let known = known_gateways(records)?;
     let mut received = BTreeSet::new();
     members.for_each_member(|member| {
@@ -164,8 +157,7 @@ async fn update(own_name: &str, records: &Records, members: &Members) -> Result<
             received.insert(member.name.to_owned());
         }
     });
-    // A gateway that hears nobody, not even itself, knows nothing about the others.
-    let can_hear = members.is_discovery_complete() && received.contains(own_name);
+    let can_hear = members.is_discovery_complete();
     for (name, mut gateway) in with_live(known.clone(), members) {
         if can_hear && gateway.stopped.is_none() {
             gateway.silent = !received.contains(&name);

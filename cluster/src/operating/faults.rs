@@ -8,10 +8,9 @@ use super::clocks::MAX_CLOCK_DIFFERENCE_MS;
 use crate::gateway::{Announcement, Members};
 use crate::rules::Millis;
 use crate::rules::presence::Role;
+use crate::rules::reception::SILENCE_THRESHOLD_MS;
 use crate::transfer::wire;
 
-/// A member that was silent for this long has missed at least two announcements.
-pub const SILENCE_THRESHOLD_MS: Millis = 6000;
 /// An election takes a few seconds, or the heartbeat timeout after a machine has failed.
 const MAX_ELECTION_MS: Millis = 15_000;
 /// The maximum number of members that one list in a message names.
@@ -71,9 +70,13 @@ impl Live {
 }
 
 impl Members {
-    /// Returns the faults that the recent announcements show.
+    /// Returns the faults that the recent announcements show. There are none while some
+    /// announcements may be missing or delayed.
     #[must_use]
     pub fn faults(&self) -> Vec<Fault> {
+        if !self.is_discovery_complete() {
+            return Vec::new();
+        }
         let mut live = Vec::new();
         self.for_each_member(|member| {
             if member.silent_ms < SILENCE_THRESHOLD_MS {
@@ -91,7 +94,7 @@ impl Members {
             (FaultKind::Clock, differing_clocks(&live)),
             (FaultKind::Problems, differing_problems(&live)),
             (FaultKind::Settings, differing_settings(&live)),
-            (FaultKind::Leader, self.missing_leader(&live)),
+            (FaultKind::Leader, self.missing_leader()),
             (FaultKind::Consumer, self.surplus_consumers()),
         ];
         let mut faults = Vec::new();
@@ -101,9 +104,8 @@ impl Members {
         faults
     }
 
-    fn missing_leader(&self, live: &[Live]) -> Vec<String> {
-        // Without announcements, nothing is known about the leader.
-        if live.is_empty() || self.time_without_leader() < MAX_ELECTION_MS {
+    fn missing_leader(&self) -> Vec<String> {
+        if self.time_without_leader() < MAX_ELECTION_MS {
             return Vec::new();
         }
         let message = "no gateway leads, so lost and deferred jobs are not queued; if a gateway is \

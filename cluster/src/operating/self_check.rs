@@ -103,7 +103,13 @@ impl SelfCheck {
                 own.differing_problems = self.differing_problems(&all, &own).await;
                 (probed, probed_at) = (targets, Instant::now());
             }
-            self.judge_secrets(&mut own, &all);
+            // Without the gateways' announcements, a wrong secret would seem to be the only one.
+            let has_gateways = all.iter().any(|member| member.role == Role::Gateway);
+            let may_lack_members = own.wrong_secret.is_some()
+                && !(has_gateways && self.members.is_discovery_complete());
+            if !may_lack_members {
+                self.judge_secrets(&mut own, &all);
+            }
             if let Some(jobs) = &self.jobs {
                 let gateways = all.iter().filter(|member| member.role == Role::Gateway);
                 let lists =

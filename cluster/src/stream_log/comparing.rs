@@ -21,7 +21,7 @@ const MAX_COMPARED: u64 = 20_000;
 /// Runs forever.
 pub(super) async fn run(shared: &Shared, source: &PeerHistoryAccess) {
     let mut awaited = HashMap::new();
-    let began = shared.clock.now();
+    let mut comparable_since = shared.clock.now();
     loop {
         if tokio::time::timeout(INTERVAL, shared.standing.changed.notified())
             .await
@@ -34,8 +34,14 @@ pub(super) async fn run(shared: &Shared, source: &PeerHistoryAccess) {
         }
         let own = shared.agreement();
         metrics::gauge!("gavel_stores_set_aside").set(own.stores_set_aside as f64);
+        // Gateways that cannot hear each other do not disagree.
+        let members = source.members.as_ref();
+        if members.is_some_and(|members| !members.is_discovery_complete()) {
+            comparable_since = shared.clock.now();
+        }
         if own.standing.history.is_some() {
-            let age = shared.clock.now().0 - own.agreed_at.unwrap_or(began).0;
+            let since = own.agreed_at.unwrap_or(comparable_since);
+            let age = shared.clock.now().0 - since.max(comparable_since).0;
             metrics::gauge!("gavel_agreement_age_seconds").set(age as f64 / 1000.0);
         }
     }

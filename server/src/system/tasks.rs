@@ -423,18 +423,13 @@ impl System {
             },
         )?;
         let state = (
-            link.name.clone(),
             storage.records.clone(),
             Arc::clone(&link.members),
             Arc::clone(&gateway.barrier),
         );
-        tasks.spawn_actor(
-            "known-gateways",
-            state,
-            |(name, records, members, barrier)| {
-                roster::record_live_gateways(name, records, members, barrier)
-            },
-        );
+        tasks.spawn_actor("known-gateways", state, |(records, members, barrier)| {
+            roster::record_live_gateways(records, members, barrier)
+        });
         let outbound = gateway.outbound(config, &storage.records);
         let state = (outbound.clone(), Arc::clone(self.service()));
         tasks.spawn_thread("answering", state, |(it, service)| async move {

@@ -254,7 +254,7 @@ impl Check<'_> {
             let message = "judging is turned off (pools.judging), so submissions would wait";
             self.add(Severity::Warning, "judging_off", message);
         }
-        if !service.has_judgehost() {
+        if !service.has_judgehost() && service.knows_all_members() {
             let message = "no judgehost is connected, so submissions would wait";
             return self.add(Severity::Error, "no_judgehost", message);
         }

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 
 use cluster::gateway::Announcement;
 use cluster::gateway::roster::{KnownGateway, known_gateways};
-use cluster::operating::SILENCE_THRESHOLD_MS;
 use cluster::operating::drains::{DrainList, MemberName};
 use cluster::rules::presence::Role;
+use cluster::rules::reception::SILENCE_THRESHOLD_MS;
 use cluster::stream_log::Agreement;
 use judging::ids::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -80,23 +80,27 @@ impl Service {
                 says: member.state.clone(),
             });
         });
+        let knows_all = members.is_discovery_complete();
         if !receives_own_message {
             status.warn("the broker delivers no announcements, so the members' states are unknown");
-        } else if !members.is_discovery_complete() {
+        } else if !knows_all {
             status.warn("this gateway has not heard all members, so the list may be incomplete");
         }
         status.check_members();
+        if knows_all {
+            status.check_drains();
+            status.check_secrets();
+        }
         for fault in members.faults() {
             status.warn(fault.message);
         }
-        status.check_secrets();
         status.check_agreement();
         for mismatch in self.toolchain_mismatches() {
             status.warn(mismatch.to_string());
         }
         let listed = known_gateways(records).and_then(|known| {
-            if receives_own_message {
-                status.add_absent(&known, &drained, members.is_discovery_complete());
+            if knows_all {
+                status.add_absent(&known, &drained);
             }
             for (contest, gateways) in crate::contests::missing_files(records)? {
                 let gateways = Vec::from_iter(gateways).join(", ");
@@ -177,6 +181,9 @@ impl ClusterStatus {
             self.warnings
                 .extend(faults.map(|fault| format!("{id}: {fault}")));
         }
+    }
+
+    fn check_drains(&mut self) {
         for (role, effect) in [
             (Role::Gateway, "a load balancer finds none that is ready"),
             (Role::Judgehost, "submissions wait"),
@@ -231,12 +238,7 @@ impl ClusterStatus {
         }
     }
 
-    fn add_absent(
-        &mut self,
-        known: &[(String, KnownGateway)],
-        drained: &DrainList,
-        has_all_announcements: bool,
-    ) {
+    fn add_absent(&mut self, known: &[(String, KnownGateway)], drained: &DrainList) {
         let role = Role::Gateway;
         for (name, gateway) in known {
             if self.with_role(role).any(|it| it.says.name == *name) {
@@ -244,7 +246,7 @@ impl ClusterStatus {
             }
             let drained = drained.contains(role, name);
             let stopped = gateway.stopped.is_some();
-            if has_all_announcements && !drained && !stopped {
+            if !drained && !stopped {
                 self.warn(format!(
                     "gateway {name}: it is absent; start it or remove it"
                 ));

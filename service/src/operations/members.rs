@@ -13,7 +13,7 @@ use cluster::operating::drains::{
 use cluster::rules::presence::Role;
 use judging::records::Aggregate;
 use serde::{Deserialize, Serialize};
-use store::records::Transaction;
+use store::records::{RecordError, Transaction};
 use utoipa::{IntoParams, ToSchema};
 
 use super::audit::{self, Subject};
@@ -134,6 +134,12 @@ impl Service {
         Ok(gateway)
     }
 
+    /// See [`Members::is_discovery_complete`]. A single server has no other members.
+    pub(crate) fn knows_all_members(&self) -> bool {
+        let members = self.operations.availability.members.as_ref();
+        members.is_none_or(|it| it.is_discovery_complete())
+    }
+
     /// Returns whether this process must leave builds to other judgehosts.
     pub(crate) fn is_host_paused(&self) -> bool {
         let members = self.operations.availability.members.as_ref();
@@ -155,7 +161,7 @@ impl Service {
             ));
         };
         let are_known = wait_until(|| members.is_discovery_complete()).await;
-        are_known.then_some(members).ok_or(Refusal::Behind)
+        Ok(are_known.then_some(members).ok_or(RecordError::CutOff)?)
     }
 
     async fn begin_drains(&self) -> Result<(Transaction, DrainList), Refusal> {

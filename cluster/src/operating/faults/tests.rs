@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use supervision::clock::{Clock, ManualClock};
 
 use super::*;
+use crate::rules::reception::ROUND_MS;
 
 struct Cluster {
     clock: Arc<ManualClock>,
@@ -15,10 +16,30 @@ struct Cluster {
 }
 
 impl Cluster {
+    /// Creates the view of the gateway `g1`, which has been listening for a while.
     fn new() -> Self {
         let clock = Arc::new(ManualClock::new(Timestamp(1_000_000)));
         let members = Members::new(clock.clone(), Vec::new());
-        Self { clock, members }
+        members.start_listening(Role::Gateway);
+        let cluster = Self { clock, members };
+        cluster.pass(ROUND_MS);
+        cluster
+    }
+
+    /// Lets time pass in which only `g1` announces itself.
+    fn pass(&self, ms: Millis) {
+        for done in (0..ms).step_by(1000) {
+            let step = Duration::from_millis((ms - done).min(1000));
+            self.clock.advance(step);
+            self.announce("g1", json!({}));
+        }
+    }
+
+    fn announce_leader(&self) {
+        let leader = json!({"role": "gateway", "name": "g2", "version": "", "leads": true,
+            "protocol": crate::protocol::PROTOCOL, "url": "http://g2:8081"});
+        self.members
+            .record_announcement(serde_json::from_value(leader).unwrap());
     }
 
     /// A name that begins with `g` is a gateway's. A field `url` of the status replaces its URL.
@@ -30,7 +51,10 @@ impl Cluster {
         let number = name
             .bytes()
             .fold(0, |sum, byte| sum << 8 | u128::from(byte));
-        status["instance"] = json!(uuid::Uuid::from_u128(number));
+        status["instance"] = match name {
+            "g1" => json!(self.members.process_instance_id()),
+            _ => json!(uuid::Uuid::from_u128(number)),
+        };
         let announcement = json!({"role": role, "name": name, "version": "", "url": url,
             "protocol": crate::protocol::PROTOCOL, "status": status});
         self.members
@@ -70,9 +94,7 @@ fn unreachable_listener_is_reported_once_while_its_gateway_is_live() {
         "gateway g2: j1, j2, j3, j4, j5 and 1 more cannot reach its listener at http://g2:8081 \
          (refused)",
     )]);
-    cluster
-        .clock
-        .advance(Duration::from_millis(SILENCE_THRESHOLD_MS));
+    cluster.pass(SILENCE_THRESHOLD_MS);
     cluster.announce("j1", failing);
     cluster.check(&[]);
     cluster.announce("j1", json!({"unreachable": {"http://old:1": "refused"}}));
@@ -139,25 +161,35 @@ fn members_are_compared_within_their_role_and_only_in_what_they_announce() {
 #[test]
 fn missing_leader_is_reported_after_the_election_time() {
     let cluster = Cluster::new();
-    let pass = |ms| {
-        cluster.clock.advance(Duration::from_millis(ms));
-        cluster.announce("g1", json!({}));
-    };
-    pass(MAX_ELECTION_MS);
-    cluster.members.listens(true);
-    pass(MAX_ELECTION_MS - 1);
+    cluster.pass(MAX_ELECTION_MS - ROUND_MS - 1);
     cluster.check(&[]);
-    pass(1);
+    cluster.pass(1);
     cluster.check(&[(FaultKind::Leader, "no gateway leads")]);
-    cluster
-        .clock
-        .advance(Duration::from_millis(SILENCE_THRESHOLD_MS));
+    cluster.announce_leader();
+    cluster.pass(MAX_ELECTION_MS - 1);
     cluster.check(&[]);
-    let leader = json!({"role": "gateway", "name": "g2", "version": "", "leads": true,
-        "protocol": crate::protocol::PROTOCOL, "url": "http://g2:8081"});
-    cluster
-        .members
-        .record_announcement(serde_json::from_value(leader).unwrap());
-    pass(MAX_ELECTION_MS - 1);
+}
+
+#[test]
+fn alarm_of_the_broker_is_no_fault_of_the_members() {
+    let cluster = Cluster::new();
+    cluster.announce_leader();
+    cluster.announce_clock("g1", &[0; 3]);
+    cluster.announce_clock("j1", &[0; 3]);
+    // Nothing arrives during the alarm, so all other gateways' consumers seem to be too many.
+    cluster.clock.advance(Duration::from_secs(60));
+    let surplus = BTreeMap::from([("intake".to_owned(), 1)]);
+    *cluster.members.surplus_consumers.lock() = surplus;
     cluster.check(&[]);
+
+    // What the broker has held back arrives first, and the leader is heard last.
+    cluster.announce_clock("g1", &[0; 3]);
+    cluster.announce_clock("j1", &[-60_000; 3]);
+    cluster.check(&[]);
+    cluster.members.surplus_consumers.lock().clear();
+    cluster.announce_clock("j1", &[0]);
+    cluster.pass(MAX_ELECTION_MS - 1);
+    cluster.check(&[]);
+    cluster.pass(1);
+    cluster.check(&[(FaultKind::Leader, "no gateway leads")]);
 }

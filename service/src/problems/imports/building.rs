@@ -51,7 +51,7 @@ impl Service {
                 Err(AttemptFailure::Unavailable(why)) => {
                     unable.push(host);
                     here = None;
-                    if !self.has_judgehost_besides(&unable) {
+                    if !self.has_judgehost_besides(&unable).await {
                         return Err(refused("package_unsupported", why));
                     }
                 }
@@ -104,9 +104,10 @@ impl Service {
         )
     }
 
-    fn has_judgehost_besides(&self, names: &[String]) -> bool {
+    async fn has_judgehost_besides(&self, names: &[String]) -> bool {
         let mut found = false;
         if let Some(members) = &self.problems.availability.members {
+            members.wait_for_discovery().await;
             members.for_each_member(|it| {
                 found |= !it.state.serves.is_empty() && !names.contains(&it.state.name)
             });

@@ -6,6 +6,7 @@ use rustix::process::Signal;
 use serde_json::json;
 
 use crate::cluster::fixture::client::{self, Program};
+use crate::cluster::fixture::member::Member;
 use crate::cluster::fixture::rows::row;
 use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
 use crate::common::http::post;
@@ -97,6 +98,65 @@ fn a_broker_that_takes_nothing(raise: [&'static str; 2], end: [&'static str; 2])
     taken.push(fixture.submit(&Program::right("after")));
     taken.push(early);
     fixture.all_agree(&[&gateway], &taken);
+}
+
+/// Asserts that a gateway blames neither a member nor the set-up.
+#[track_caller]
+fn blames_nobody(gateway: &Member) {
+    let system = client::get(gateway.url(), "/api/v1/system").unwrap().json();
+    let status = &system["cluster"];
+    for warning in status["warnings"].as_array().unwrap() {
+        let warning = warning.as_str().unwrap();
+        let is_true = warning.starts_with("the broker delivers no announcements")
+            || warning.starts_with("this gateway has not heard all members");
+        assert!(is_true, "{warning}");
+    }
+    assert_eq!(status["absent"], json!([]));
+    assert_eq!(gateway.metric("gavel_cluster_faults"), 0.0);
+}
+
+#[test]
+fn alarm_causes_no_false_advice() {
+    /// Members are forgotten after 15 s, and a surplus of consumers is reported 15 s later.
+    const ALARM: Duration = Duration::from_secs(35);
+    let _row = row(16, "an alarm under two gateways: no member is blamed");
+    let fixture = Fixture::new();
+    let gateways = [fixture.gateway("g1"), fixture.gateway("g2")];
+    let url = gateways[0].url();
+    let _host = fixture.judgehost("j1");
+    let body = json!({"name": "Cup", "startTime": "2047-01-09T09:00:00Z", "duration": "5h"});
+    let contest = post(url, "/api/v1/contests", &body, &[]).json();
+    let check = format!("/api/v1/contests/{}/check", contest["id"].as_str().unwrap());
+    let all_are_ready = |gateway: &Member| {
+        let system = client::get(gateway.url(), "/api/v1/system").unwrap().json();
+        let members = system["cluster"]["members"].as_array().unwrap().iter();
+        members.filter(|member| member["state"] == "ready").count() == 3
+            && system["cluster"]["warnings"] == json!([])
+    };
+    within("all members are ready", WAIT_TIMEOUT, || {
+        gateways.iter().all(all_are_ready)
+    });
+
+    fixture.broker.ctl(1, &["set_disk_free_limit", "900GB"]);
+    let alarm = Alarm(&fixture, ["set_disk_free_limit", "50MB"]);
+    let raised = Instant::now();
+    within("the alarm has lasted", 2 * ALARM, || {
+        gateways.iter().for_each(blames_nobody);
+        std::thread::sleep(Duration::from_millis(500));
+        raised.elapsed() > ALARM
+    });
+    assert!(gateways[0].metric("gavel_agreement_age_seconds") < 10.0);
+    let checked = client::get(url, &check).unwrap();
+    assert_eq!(checked.status, 200, "{checked:?}");
+    assert!(!checked.text.contains("no_judgehost"), "{checked:?}");
+    let drain = "/api/v1/cluster/members/j1/drain";
+    post(url, drain, &json!({}), &[]).refused(503, "broker_unavailable");
+
+    drop(alarm);
+    within("all members are heard again", WAIT_TIMEOUT, || {
+        gateways.iter().for_each(blames_nobody);
+        gateways.iter().all(all_are_ready)
+    });
 }
 
 #[test]

@@ -106,7 +106,9 @@ fn a_drain_lasts_until_it_is_resumed_and_only_an_absent_gateway_is_removed() {
     first.ready();
     becomes(&first, "j1", "testing", false);
     let absent = json!([{"role": "gateway", "name": "g2", "drained": true}]);
-    assert_eq!(status(&first)["absent"], absent);
+    within("all members are heard", WAIT_TIMEOUT, || {
+        status(&first)["absent"] == absent
+    });
     run(&first, "remove g2", 0, "gateway g2 is removed");
     run(&first, "remove g2", 2, "no such gateway");
     assert_eq!(status(&first)["absent"], json!([]));
