@@ -88,6 +88,15 @@ struct Entry {
     at: Timestamp,
     /// The generation and outcome of the newest judgement.
     judged: Option<(u32, Arc<Outcome>)>,
+    seqs: EventSeqs,
+}
+
+/// The sequence numbers of a submission's events. They are 0 if the log does not have the event.
+#[derive(Clone, Copy, Debug, Default)]
+struct EventSeqs {
+    accepted: u64,
+    /// The verdict, or its last amendment.
+    judged: u64,
 }
 
 /// Selects the jury's or the public scoreboard.
@@ -305,8 +314,14 @@ impl Scoreboard {
         looks_different
     }
 
-    /// Applies a change. Judgements of unknown submissions are ignored.
+    /// Applies a change that has no event in the log.
     pub fn apply(&mut self, change: &ScoreboardEvent) {
+        self.apply_logged(change, 0);
+    }
+
+    /// Applies the change of the event with the sequence number `seq`. Judgements of unknown
+    /// submissions are ignored.
+    pub fn apply_logged(&mut self, change: &ScoreboardEvent, seq: u64) {
         match change {
             ScoreboardEvent::Submitted {
                 submission,
@@ -319,6 +334,10 @@ impl Scoreboard {
                     problem: problem.clone(),
                     at: *at,
                     judged: None,
+                    seqs: EventSeqs {
+                        accepted: seq,
+                        judged: 0,
+                    },
                 };
                 self.history
                     .by_team
@@ -332,6 +351,10 @@ impl Scoreboard {
                 if let Some(entry) = entry.filter(|it| newest(it) <= judgement.generation) {
                     let entry = Entry {
                         judged: Some((judgement.generation, Arc::new(outcome.clone()))),
+                        seqs: EventSeqs {
+                            judged: entry.seqs.judged.max(seq),
+                            ..entry.seqs
+                        },
                         ..Entry::clone(entry)
                     };
                     self.put(judgement.submission, entry);
@@ -355,6 +378,25 @@ impl Scoreboard {
                     self.public.update(id, entry, &self.history);
                 }
             }
+        }
+    }
+
+    /// Returns the sequence number of the newest event that the public board shows, or 0. It does
+    /// not depend on the order of changes, and tells nothing about frozen verdicts or hidden teams.
+    #[must_use]
+    pub fn public_seq(&self) -> u64 {
+        self.public.newest_event().map_or(0, |(seq, _)| seq)
+    }
+
+    /// Takes the events of deleted submissions out of [`Scoreboard::public_seq`]. Their results
+    /// stay, but a board that is built from those has no events for them.
+    pub fn forget_deleted_events(&mut self, is_deleted: impl Fn(SubmissionId) -> bool) {
+        while let Some((_, id)) = self.public.newest_event()
+            && is_deleted(id)
+            && let Some(entry) = self.history.entries.get_mut(&id)
+        {
+            self.public.forget_events(id, entry);
+            Arc::make_mut(entry).seqs = EventSeqs::default();
         }
     }
 
@@ -433,7 +475,9 @@ impl Scoreboard {
 
     fn put(&mut self, id: SubmissionId, entry: Entry) {
         let entry = Arc::new(entry);
-        self.history.entries.insert(id, Arc::clone(&entry));
+        if let Some(old) = self.history.entries.insert(id, Arc::clone(&entry)) {
+            self.public.forget_events(id, &old);
+        }
         self.jury.update(id, &entry, &self.history);
         self.public.update(id, &entry, &self.history);
     }

@@ -400,6 +400,12 @@ fn contest_submission_summary(
     {
         return Ok(None);
     }
+    let judged_seq = match current.judgement.generation {
+        1 => judged.as_ref().map(|record| record.body.seq),
+        _ => durable_rows(db, submission, newest)?
+            .last()
+            .map(|amendment| amendment.seq),
+    };
     let result = match judged.map(|record| record.body) {
         Some(judged) => Some((verdict_from(judged.verdict)?, judged.score)),
         None => None,
@@ -419,6 +425,8 @@ fn contest_submission_summary(
         problem,
         received_at,
         judgement,
+        accepted_seq: record.seq,
+        judged_seq: judged_seq.unwrap_or(0),
     }))
 }
 

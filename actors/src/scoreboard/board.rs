@@ -27,9 +27,6 @@ pub(super) struct Board {
     pub(super) missing: BTreeSet<VersionKey>,
     /// Whether it lacks a change that could not be read, and has to be built again.
     pub(super) is_stale: bool,
-
-    /// The sequence number of the last event that changed the public board.
-    public_seq: u64,
     /// The contest's phase when subscribers were last notified.
     phase: Phase,
     jury: Side,
@@ -58,7 +55,6 @@ impl Board {
                 &mut scoreboard,
                 view,
                 phase,
-                at.seq,
                 at.now,
             )),
             watchers: [UpdateCost::Light, UpdateCost::Heavy].map(Watchers::new),
@@ -68,8 +64,6 @@ impl Board {
             public: side(View::Public),
             missing: BTreeSet::new(),
             is_stale: false,
-
-            public_seq: at.seq,
             phase,
             scoreboard,
         }
@@ -79,15 +73,6 @@ impl Board {
     pub(super) fn replace(&mut self, scoreboard: Scoreboard, at: Instant) {
         self.scoreboard = scoreboard;
         self.start_epoch(at);
-    }
-
-    /// Applies the change that the event with the number `at.seq` causes.
-    pub(super) fn apply(&mut self, change: &ScoreboardEvent, at: Instant) {
-        let before = self.scoreboard.revision(View::Public);
-        self.scoreboard.apply(change);
-        if self.scoreboard.revision(View::Public) != before {
-            self.public_seq = self.public_seq.max(at.seq);
-        }
     }
 
     pub(super) fn edit(&mut self, contest: &Arc<Contest>, at: Instant) {
@@ -116,12 +101,17 @@ impl Board {
 
     /// Returns the table with all changes so far.
     pub(super) fn table(&mut self, view: View) -> Arc<ScoreboardTable> {
-        let mut table = Arc::clone(&self.side(view).table);
         if self.scoreboard.has_changed_since_last_standings(view) {
-            table = Arc::new(table.next_version(&mut self.scoreboard, self.public_seq));
-            self.side(view).table = Arc::clone(&table);
+            let old = Arc::clone(&self.side(view).table);
+            self.side(view).table = Arc::new(old.next_version(&mut self.scoreboard));
         }
-        table
+        // An event may change no row, such as a submission to a solved problem.
+        let public_seq = self.scoreboard.public_seq();
+        let table = &mut self.side(view).table;
+        if table.public_seq != public_seq {
+            Arc::make_mut(table).public_seq = public_seq;
+        }
+        Arc::clone(table)
     }
 
     /// Sends the current table, and later ones.
@@ -188,13 +178,8 @@ impl Board {
     fn start_epoch(&mut self, at: Instant) {
         self.phase = self.scoreboard.contest().phase(at.now);
         for view in VIEWS {
-            let table = ScoreboardTable::start_epoch(
-                &mut self.scoreboard,
-                view,
-                self.phase,
-                self.public_seq,
-                at.now,
-            );
+            let table =
+                ScoreboardTable::start_epoch(&mut self.scoreboard, view, self.phase, at.now);
             let side = self.side(view);
             side.table = Arc::new(table);
             for watchers in &mut side.watchers {

@@ -73,9 +73,12 @@ impl Boards {
     /// The board of a contest now; `None` if there is no such contest, or the boards are behind.
     #[must_use]
     pub fn snapshot(&self, contest: &ContestId, view: View) -> Option<BoardSnapshot> {
-        self.with(contest, |board, at| BoardSnapshot {
-            seq: at.seq,
-            table: board.table(view),
+        self.with(contest, |board, at| {
+            self.forget_deleted_events(board);
+            BoardSnapshot {
+                seq: at.seq,
+                table: board.table(view),
+            }
         })
     }
 
@@ -140,8 +143,10 @@ impl Boards {
         session: u64,
         outbox: &Arc<Outbox>,
     ) -> bool {
-        let subscribe =
-            |board: &mut Board, at: Instant| board.subscribe(sort, session, outbox, at.seq);
+        let subscribe = |board: &mut Board, at: Instant| {
+            self.forget_deleted_events(board);
+            board.subscribe(sort, session, outbox, at.seq);
+        };
         self.with(contest, subscribe).is_some()
     }
 
@@ -149,6 +154,12 @@ impl Boards {
         if let Some(slot) = self.state.lock().slots.get_mut(contest) {
             slot.work.leavers.push((view, session));
         }
+    }
+
+    /// A deletion has no event, so each reader asks the store. That usually reads one row.
+    fn forget_deleted_events(&self, board: &mut Board) {
+        let is_deleted = |id| matches!(self.store.has_submission(id), Ok(false));
+        board.scoreboard.forget_deleted_events(is_deleted);
     }
 
     /// Brings a board up to date and reads it. Blocks unless [`Boards::ensure_ready`] came first.

@@ -20,8 +20,7 @@ pub struct ScoreboardTable {
     pub phase: Phase,
     /// When this epoch began. The freeze and the thaw each begin one.
     pub began: Timestamp,
-    /// The sequence number of the last event that changed the public view. Unlike the position in
-    /// the log, it tells nothing about frozen verdicts.
+    /// See [`Scoreboard::public_seq`].
     pub public_seq: u64,
     /// The view: jury or public.
     pub view: View,
@@ -42,14 +41,13 @@ impl ScoreboardTable {
         scoreboard: &mut Scoreboard,
         view: View,
         phase: Phase,
-        public_seq: u64,
         began: Timestamp,
     ) -> Self {
         Self {
             contest: Arc::clone(scoreboard.contest()),
             began,
             phase,
-            public_seq,
+            public_seq: scoreboard.public_seq(),
             view,
             epoch: Uuid::new_v4().as_u64_pair().1,
             version: 0,
@@ -60,7 +58,7 @@ impl ScoreboardTable {
 
     /// Returns the next version, with the changes that the scoreboard has collected.
     #[must_use]
-    pub fn next_version(&self, scoreboard: &mut Scoreboard, public_seq: u64) -> Self {
+    pub fn next_version(&self, scoreboard: &mut Scoreboard) -> Self {
         let revision = scoreboard.revision(self.view);
         let mut earlier = self.earlier.clone();
         for _ in self
@@ -73,7 +71,7 @@ impl ScoreboardTable {
         earlier.insert(self.version, (revision, Arc::clone(&self.standings)));
         Self {
             contest: Arc::clone(scoreboard.contest()),
-            public_seq,
+            public_seq: scoreboard.public_seq(),
             version: self.version + 1,
             standings: Arc::new(scoreboard.standings(self.view)),
             earlier,

@@ -1,5 +1,7 @@
 //! Tests of building, updating, freezing, resuming and rebuilding scoreboards with a real store.
 
+mod public_seq;
+
 use std::sync::Arc;
 use std::time::Duration;
 

@@ -27,6 +27,8 @@ pub(super) struct Board {
     /// The teams whose lines in `standings` are out of date.
     changed: HashSet<TeamId>,
     revision: u64,
+    /// Only for the public view: the last event that it shows of each submission.
+    events: BTreeSet<(u64, SubmissionId)>,
 }
 
 #[derive(Clone, Debug)]
@@ -81,6 +83,7 @@ impl Board {
             standings: Standings::new(contest.problems.len()),
             changed: teams().map(|it| it.id.clone()).collect(),
             revision: 0,
+            events: BTreeSet::new(),
         };
         for (id, entry) in history.in_order() {
             board.update(id, entry, history);
@@ -216,6 +219,16 @@ impl Board {
         self.revision
     }
 
+    /// Returns the sequence number of the newest event that the board shows, with its submission.
+    pub(super) fn newest_event(&self) -> Option<(u64, SubmissionId)> {
+        self.events.last().copied()
+    }
+
+    pub(super) fn forget_events(&mut self, id: SubmissionId, entry: &Entry) {
+        self.events.remove(&(entry.seqs.accepted, id));
+        self.events.remove(&(entry.seqs.judged, id));
+    }
+
     pub(super) fn has_changed(&self) -> bool {
         !self.changed.is_empty()
     }
@@ -250,6 +263,7 @@ impl Board {
         history: &ScoreboardInputs,
         is_present: bool,
     ) -> Option<(usize, bool)> {
+        self.forget_events(id, entry);
         let contest = &history.contest;
         let problem = self.column(&entry.problem, contest)?;
         let moment = (entry.at, id);
@@ -259,6 +273,14 @@ impl Board {
         let Entrant { team, tried } = self.teams.get_mut(&entry.team)?;
         let column = &mut self.problems[problem];
         let clock = Some(contest.schedule.clock_of(team)).filter(|it| it.includes(entry.at))?;
+        let shown_seq = match &attempt {
+            Some(Some(_)) => entry.seqs.judged,
+            Some(None) => entry.seqs.accepted,
+            None => 0,
+        };
+        if self.view == View::Public && shown_seq > 0 {
+            self.events.insert((shown_seq, id));
+        }
         match attempt.iter().flatten().find_map(|it| it.scale()) {
             Some(scale) if !team.is_virtual => column.scales.insert(moment, scale),
             _ => column.scales.remove(&moment),

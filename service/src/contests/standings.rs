@@ -15,7 +15,7 @@ pub struct StandingsView {
     pub view: View,
     pub name: String,
     /// The sequence number of the last event that the scoreboard includes. Except for staff, it is
-    /// that of the last event that changed the scoreboard.
+    /// that of the newest submission or verdict that the scoreboard shows.
     pub seq: u64,
     /// `before`, `running`, `frozen` or `over`.
     pub phase: Phase,

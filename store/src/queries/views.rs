@@ -192,6 +192,10 @@ pub struct ContestSubmissionSummary {
     pub received_at: Timestamp,
     /// Its current judgement with the verdict, and whether that has a score or is an override.
     pub judgement: Option<(JudgementId, Verdict, bool)>,
+    /// The sequence number of its acceptance.
+    pub accepted_seq: u64,
+    /// The sequence number of its verdict or last amendment, or 0 if it has none.
+    pub judged_seq: u64,
 }
 
 impl SubmissionFilter {

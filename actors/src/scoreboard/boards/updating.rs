@@ -94,7 +94,7 @@ impl Boards {
         if !Arc::ptr_eq(board.scoreboard.contest(), contest) {
             board.edit(contest, at);
         }
-        let decided = self.apply_decisions(board, work.reread, at).inspect_err(
+        let decided = self.apply_decisions(board, work.reread).inspect_err(
             |error| tracing::error!(contest = %contest.id, %error, "failed to read decisions"),
         );
         let mut is_whole = decided.is_ok();
@@ -105,13 +105,10 @@ impl Boards {
         {
             for one in together {
                 at.seq = one.seq;
-                match self.changes(&board.scoreboard, &one.event, &mut outcomes) {
-                    Ok(changes) => changes.iter().for_each(|it| board.apply(it, at)),
-                    Err(error) => {
-                        let submission = one.event.submission();
-                        tracing::error!(%submission, %error, "failed to amend a scoreboard");
-                        is_whole &= error.affects_only_one_record();
-                    }
+                if let Err(error) = self.apply_event(&mut board.scoreboard, one, &mut outcomes) {
+                    let submission = one.event.submission();
+                    tracing::error!(%submission, %error, "failed to amend a scoreboard");
+                    is_whole &= error.affects_only_one_record();
                 }
             }
             board.send_changes_if_due(at);
@@ -120,12 +117,29 @@ impl Boards {
         is_whole
     }
 
-    fn apply_decisions(
+    fn apply_event(
         &self,
-        board: &mut Board,
-        reread: Reread,
-        at: Instant,
+        scoreboard: &mut Scoreboard,
+        one: &Sequenced,
+        outcomes: &mut OutcomeReader<'_>,
     ) -> Result<(), StoreError> {
+        for change in self.changes(scoreboard, &one.event, outcomes)? {
+            let seq = match (&change, &one.event) {
+                // A submission that was ignored returns with the number of its acceptance.
+                (ScoreboardEvent::Submitted { submission, .. }, Event::Amended(_))
+                    if scoreboard.problem_of(*submission).is_none() =>
+                {
+                    let stored = self.store.submission_view(*submission)?;
+                    stored.map_or(0, |it| it.seq)
+                }
+                _ => one.seq,
+            };
+            scoreboard.apply_logged(&change, seq);
+        }
+        Ok(())
+    }
+
+    fn apply_decisions(&self, board: &mut Board, reread: Reread) -> Result<(), StoreError> {
         let id = &board.scoreboard.contest().id;
         let mut changes = Vec::new();
         if reread >= Reread::KeptResults {
@@ -134,7 +148,7 @@ impl Boards {
         if reread >= Reread::Penalties {
             changes.extend(amending::penalties(&self.store, id)?);
         }
-        changes.iter().for_each(|it| board.apply(it, at));
+        changes.iter().for_each(|it| board.scoreboard.apply(it));
         Ok(())
     }
 
@@ -210,12 +224,13 @@ impl Boards {
             scoreboard.apply(&change);
         }
         for entry in self.store.contest_submission_summaries(&id)? {
-            scoreboard.apply(&ScoreboardEvent::Submitted {
+            let submitted = ScoreboardEvent::Submitted {
                 submission: entry.submission,
                 team: entry.team,
                 problem: entry.problem.clone(),
                 at: entry.received_at,
-            });
+            };
+            scoreboard.apply_logged(&submitted, entry.accepted_seq);
             if let Some((judgement, verdict, has_score)) = entry.judgement {
                 let report = has_score.then(|| {
                     self.store
@@ -229,7 +244,8 @@ impl Boards {
                     }
                     None => verdict.into(),
                 };
-                scoreboard.apply(&ScoreboardEvent::Judged { judgement, outcome });
+                let judged = ScoreboardEvent::Judged { judgement, outcome };
+                scoreboard.apply_logged(&judged, entry.judged_seq);
             }
         }
         for change in self.store.scoreboard_changes_of_deleted_submissions(&id)? {

@@ -252,7 +252,7 @@ mod tests {
         solve(&mut board, "b", 2);
         let submission = solve(&mut board, "a", 3);
         let table =
-            ScoreboardTable::start_epoch(&mut board, View::Public, Phase::Running, 0, Timestamp(0));
+            ScoreboardTable::start_epoch(&mut board, View::Public, Phase::Running, Timestamp(0));
         let mut index = Index::empty(&table);
         index.follow(&table);
         assert_eq!(teams(&index), "ba");
@@ -263,7 +263,7 @@ mod tests {
         board.apply(&ScoreboardEvent::Withdrawn { submission });
         solve(&mut board, "b", 1);
         solve(&mut board, "c", 4);
-        index.follow(&table.next_version(&mut board, 0));
+        index.follow(&table.next_version(&mut board));
         assert_eq!(teams(&index), "cb");
         index.deliver("b/p", None);
         assert_eq!(teams(&index), "bc");

@@ -90,12 +90,11 @@ impl Service {
         let history = history.ok_or_else(|| self.no_board(&current.contest.id))?;
         let view = current.view;
         let phase = current.phase;
-        let seq = current.public_seq;
         let began = current.began;
         let table = move || {
             // The work goes on if the client disconnects.
             let _turn = turn;
-            ScoreboardTable::start_epoch(&mut history.scoreboard_until(at), view, phase, seq, began)
+            ScoreboardTable::start_epoch(&mut history.scoreboard_until(at), view, phase, began)
         };
         self.blocking(move |_| Ok(Arc::new(table()))).await
     }

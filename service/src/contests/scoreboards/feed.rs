@@ -47,6 +47,9 @@ pub(crate) struct BoardFeed {
     held: Option<Arc<Held>>,
     /// The own row that a client of the compact form has.
     own: Option<CompactRow>,
+    /// The sequence number of the messages. It never decreases, although that of the scoreboard
+    /// does when a submission leaves it.
+    seq: u64,
 }
 
 /// The version of the scoreboard from which a client has its rows.
@@ -99,6 +102,7 @@ impl BoardFeed {
             resumed: options.cursor.as_deref().map(Cursor::parse).transpose()?,
             held: None,
             own: None,
+            seq: 0,
         })
     }
 
@@ -111,9 +115,13 @@ impl BoardFeed {
 
     /// Returns the messages that bring the client to the table of a frame.
     pub(crate) fn messages(&mut self, frame: &Frame, table: &ScoreboardTable) -> Vec<ByteString> {
+        self.seq = self.seq.max(self.selection.seq(table, frame.seq));
         let (held, mut messages) = match &self.held {
             Some(held) => {
-                let key = format!("{} {} {}", self.key, self.piece_bytes, held.cursor);
+                let key = format!(
+                    "{} {} {} {}",
+                    self.key, self.piece_bytes, held.cursor, self.seq
+                );
                 frame.encoded_by_key(key, || self.update(frame, table))
             }
             None => self.update(frame, table),
@@ -132,8 +140,7 @@ impl BoardFeed {
                 .map(|it| standings.compact_row(it, standings.all.position(it), has_cells));
             // A client that resumes may have the row of a team that is gone.
             if own != self.own || is_new && (own.is_some() || self.resumed.is_some()) {
-                let seq = self.selection.seq(table, frame.seq);
-                messages.push(own_message(table, seq, own.clone()).into());
+                messages.push(own_message(table, self.seq, own.clone()).into());
                 self.own = own;
             }
         }
@@ -163,7 +170,7 @@ impl BoardFeed {
         let update = Update {
             selection,
             table,
-            seq: selection.seq(table, frame.seq),
+            seq: self.seq,
             old,
             new: &new,
             is_first: self.held.is_none(),

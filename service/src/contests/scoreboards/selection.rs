@@ -103,7 +103,8 @@ impl Selection {
         if self.is_staff {
             position
         } else {
-            table.public_seq
+            // A board that was just built may have read later events from the store.
+            table.public_seq.min(position)
         }
     }
 

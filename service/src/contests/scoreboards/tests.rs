@@ -184,7 +184,7 @@ fn check(mut options: ScoreboardSubscriptionOptions, steps: Vec<Step>) {
     };
     let mut board = Scoreboard::new(Arc::clone(&contest));
     let mut table =
-        ScoreboardTable::start_epoch(&mut board, View::Public, Phase::Running, 0, Timestamp(0));
+        ScoreboardTable::start_epoch(&mut board, View::Public, Phase::Running, Timestamp(0));
     let mut feed = subscribe(&options);
     let mut rows = BTreeMap::new();
     let mut client = compact::Client::default();
@@ -200,7 +200,6 @@ fn check(mut options: ScoreboardSubscriptionOptions, steps: Vec<Step>) {
                     &mut board,
                     View::Public,
                     Phase::Running,
-                    0,
                     Timestamp(0),
                 )
             }
@@ -212,7 +211,6 @@ fn check(mut options: ScoreboardSubscriptionOptions, steps: Vec<Step>) {
                         &mut board,
                         View::Public,
                         Phase::Running,
-                        0,
                         Timestamp(0),
                     );
                 }
@@ -233,7 +231,7 @@ fn check(mut options: ScoreboardSubscriptionOptions, steps: Vec<Step>) {
             }
         }
         if board.has_changed_since_last_standings(View::Public) {
-            table = table.next_version(&mut board, 0);
+            table = table.next_version(&mut board);
         }
     }
 }

@@ -38,6 +38,7 @@ mod replicas;
 mod replies;
 mod round;
 mod runs;
+mod scoreboards;
 mod secret_rotation;
 mod secrets;
 mod setup;

@@ -133,9 +133,9 @@ fn a_verdict_among_5000_teams_gives_one_small_delta_for_each_range() {
     (0..5000).for_each(|team| put_team(&mut contest, team, team));
     let mut board = Scoreboard::new(Arc::new(contest.clone()));
     let first =
-        ScoreboardTable::start_epoch(&mut board, View::Public, Phase::Running, 0, Timestamp(0));
+        ScoreboardTable::start_epoch(&mut board, View::Public, Phase::Running, Timestamp(0));
     submit(&mut board, 0, 4997, 0, true);
-    let second = first.next_version(&mut board, 0);
+    let second = first.next_version(&mut board);
     let shared = frame(&second);
     for (from, to) in [(None, None), (None, Some(50)), (Some(2001), Some(2050))] {
         let [one, other] = [1, 2].map(|team| {
