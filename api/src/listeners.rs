@@ -171,17 +171,7 @@ async fn check_exposure(config: &Config, system: &System) -> anyhow::Result<()> 
     let data = judging::shell::quote(std::path::absolute(&config.paths.data)?);
     let command = format!("gavel admin init --data {data}");
     let is_local = listen.ip().is_loopback() && http.trusted_proxies.is_empty();
-    if !access.is_authentication_disabled()? {
-        if !is_local && !http.tls.is_on() && http.trusted_proxies.is_empty() {
-            tracing::warn!(%listen, "passwords and API keys are sent unencrypted: set http.tls.certificate and http.tls.key, or keep this network private");
-        }
-    } else if is_local {
-        tracing::info!(
-            "there are no accounts: every local user has full access until you run {command}"
-        );
-    } else if http.behind_access_control {
-        tracing::warn!(%listen, "http.behind_access_control is on: anyone who can reach this address may run programs and read everything");
-    } else {
+    if !is_local && !http.behind_access_control && access.is_authentication_disabled()? {
         let way = if listen.ip().is_loopback() {
             "http.trusted_proxies: the server is behind a proxy".to_owned()
         } else {
@@ -194,10 +184,35 @@ async fn check_exposure(config: &Config, system: &System) -> anyhow::Result<()> 
             system.gateway().is_some(),
             "{reason}\nOr, if a reverse proxy authenticates all requests, set http.behind_access_control = true, and http.public_url to the address of the proxy"
         );
-        tracing::warn!("{reason}");
         // Report readiness, so that waiting for the first account is not taken for a failed start.
         service_manager::notify(&NotifyState::Ready);
-        access.wait_for_first_account().await;
+        tracing::info!("this gateway accepts clients once it has read the cluster's accounts");
+        if !access.confirm_accounts_exist().await? {
+            tracing::warn!("{reason}");
+            access.wait_for_first_account().await;
+        }
+    }
+    let is_unencrypted = !is_local && !http.tls.is_on() && http.trusted_proxies.is_empty();
+    let access = Arc::clone(access);
+    let report = async move {
+        match access.confirm_accounts_exist().await {
+            Ok(true) if is_unencrypted => {
+                tracing::warn!(%listen, "passwords and API keys are sent unencrypted: set http.tls.certificate and http.tls.key, or keep this network private");
+            }
+            Ok(true) => {}
+            Ok(false) if is_local => tracing::info!(
+                "there are no accounts: every local user has full access until you run {command}"
+            ),
+            Ok(false) => {
+                tracing::warn!(%listen, "http.behind_access_control is on: anyone who can reach this address may run programs and read everything");
+            }
+            Err(error) => tracing::warn!(%error, "failed to read whether there are accounts"),
+        }
+    };
+    match system.gateway() {
+        // A gateway answers probes while it catches up.
+        Some(_) => drop(actix::spawn(report)),
+        None => report.await,
     }
     Ok(())
 }

@@ -171,6 +171,16 @@ impl Access {
         Some((quota, refusal.map(Into::into)))
     }
 
+    /// Returns whether there are accounts. A gateway that knows of none first waits until it is up
+    /// to date, however long that takes.
+    pub async fn confirm_accounts_exist(&self) -> Result<bool, Refusal> {
+        const RETRY_DELAY: Duration = Duration::from_millis(250);
+        while self.is_authentication_disabled()? && self.wait_for_cluster_changes().await.is_err() {
+            tokio::time::sleep(RETRY_DELAY).await;
+        }
+        Ok(!self.is_authentication_disabled()?)
+    }
+
     /// Waits until there is an account.
     pub async fn wait_for_first_account(&self) {
         let mut changes = self.records.watch();

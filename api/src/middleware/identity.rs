@@ -67,7 +67,12 @@ pub(crate) async fn identify(
     if !DIAGNOSES.contains(&request.path()) {
         access.wait_for_cluster_changes().await?;
     } else if let Some(gateway) = system.gateway() {
-        gateway.barrier.try_catch_up().await;
+        // A new gateway must not take its empty store for a cluster without accounts.
+        if gateway.barrier.is_joining() && access.is_authentication_disabled()? {
+            access.wait_for_cluster_changes().await?;
+        } else {
+            gateway.barrier.try_catch_up().await;
+        }
     }
     // A page gains nothing from its visitor's cookie or address if it sends a watch token.
     if !only_reads || headers.contains_key(UPGRADE) && watch_token(headers).is_none() {

@@ -6,7 +6,7 @@
 //! **Invariant**: a request passes only with a round that began after it arrived.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
@@ -57,14 +57,19 @@ pub struct ReadBarrier {
     is_lost: watch::Sender<bool>,
     /// The last attachment for which no peer had anything left to repair.
     repaired: Mutex<Option<Attachment>>,
+    /// See [`ReadBarrier::is_joining`].
+    is_joining: AtomicBool,
 }
 
 impl ReadBarrier {
     /// Creates a barrier. Also start [`ReadBarrier::run`], or no request ever passes.
     #[must_use]
     pub fn new(peers: PeerChecks) -> Arc<Self> {
+        let stored = peers.log.shared.store.replica_state();
+        let has_history = stored.is_ok_and(|state| state.history.is_some());
         Arc::new(Self {
             peers,
+            is_joining: AtomicBool::new(!has_history),
             begun: AtomicU64::new(0),
             wanted: AtomicU64::new(0),
             overdue: AtomicU64::new(0),
@@ -74,6 +79,13 @@ impl ReadBarrier {
             is_lost: watch::Sender::new(false),
             repaired: Mutex::default(),
         })
+    }
+
+    /// Whether this gateway has started without the cluster's data, and has not been up to date
+    /// since. Its store then says nothing about the cluster.
+    #[must_use]
+    pub fn is_joining(&self) -> bool {
+        self.is_joining.load(Ordering::SeqCst)
     }
 
     /// Waits until this gateway has every change that was acknowledged before the call.
@@ -168,6 +180,7 @@ impl ReadBarrier {
             let result = self.round().await;
             if result.is_ok() {
                 *self.confirmed_at.lock() = began;
+                self.is_joining.store(false, Ordering::SeqCst);
             }
             // The known gateways are up to date now, and no change has been accepted yet.
             if result.is_ok() && !has_reported && self.peers.log.shared.has_broker() {

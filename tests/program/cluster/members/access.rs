@@ -72,10 +72,13 @@ fn keys_and_sessions_hold_at_every_gateway() {
     // A gateway with an empty disk must not be in open mode while it reads the stream.
     let fresh = fixture.start(fixture.member("gateway", "g3"));
     within("it knows of accounts", WAIT_TIMEOUT, || {
+        let status = Caller::default().get(fresh.url(), "system");
+        assert!([401, 503].contains(&status.status), "{status:?}");
         let response = Caller::default().offer(fresh.url(), &json!({}));
         assert!([401, 503].contains(&response.status), "{response:?}");
         response.status == 401
     });
+    assert!(!fresh.log().contains("there are no accounts"));
 }
 
 #[test]

@@ -83,6 +83,11 @@ fn a_gateway_without_its_history_is_not_ready_until_a_peer_returns() {
         503,
         "it must not be reported as not found"
     );
+    // It cannot know yet whether the cluster has accounts.
+    for path in ["/api/v1/system", "/metrics"] {
+        assert_eq!(client::get(second.url(), path).unwrap().status, 503);
+    }
+    assert!(!second.log().contains("there are no accounts"));
     let consumers = fixture.broker.ctl(1, &["list_consumers"]);
     for queue in [
         fixture.topology.intake_queue(),
@@ -94,6 +99,7 @@ fn a_gateway_without_its_history_is_not_ready_until_a_peer_returns() {
 
     first.start_again();
     second.ready();
+    second.logs("there are no accounts", WAIT_TIMEOUT);
     taken.push(fixture.submit(&Program::right("late")));
     fixture.all_agree(&[&first, &second], &taken);
     // The gateway has resumed its duties.
