@@ -334,6 +334,8 @@ tests_cluster-machines() { run_tests; }
 tests_matrix-1() { run_cluster_tests; }
 tests_matrix-2() { run_cluster_tests; }
 tests_matrix-3() { run_cluster_tests; }
+tests_matrix-5() { run_cluster_tests; }
+tests_matrix-6() { run_cluster_tests; }
 tests_slow-failures() { run_cluster_tests; }
 tests_cluster-s3() { run_cluster_tests; }
 
@@ -371,16 +373,16 @@ take_newest_rabbitmq() {
 # Prints the result of each row of the failure matrix. Fails if a row failed or is missing.
 table_of_rows() {
   sort -s -n -k1,1 "$logs/rows" | awk -F'\t' '
-    { key = $1 FS $2; if (!(key in held)) order[++count] = key; number[key] = $1; what[key] = $2; seconds[key] = $3; held[key] = $4 }
+    { key = $1 FS $2; if (!(key in held)) order[++count] = key; number[key] = $1; what[key] = $2; seconds[key] = $3; held[key] = $4; waited[key] = $5 }
     END {
-      printf "%3s  %7s  %-4s  %s\n", "row", "seconds", "held", "what"
+      printf "%3s  %7s  %6s  %-4s  %s\n", "row", "seconds", "waited", "held", "what"
       for (i = 1; i <= count; i++) {
         key = order[i]
         seen[number[key]] = 1
-        printf "%3d  %7.1f  %-4s  %s\n", number[key], seconds[key], held[key], what[key]
+        printf "%3d  %7.1f  %6s  %-4s  %s\n", number[key], seconds[key], waited[key], held[key], what[key]
         bad += held[key] != "yes"
       }
-      for (i = 1; i <= 32; i++) if (!(i in seen)) { printf "%3d  %7s  %-4s  %s\n", i, "", "no", "has no test that ran"; bad++ }
+      for (i = 1; i <= 42; i++) if (!(i in seen)) { printf "%3d  %7s  %6s  %-4s  %s\n", i, "", "", "no", "has no test that ran"; bad++ }
       exit bad > 0
     }'
 }

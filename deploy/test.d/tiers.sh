@@ -31,6 +31,8 @@ declare -A TIERS=(
   [shard-matrix-2]="matrix-2 chaos"
   [shard-matrix-3]="matrix-3 clients"
   [shard-matrix-4]="slow-failures"
+  [shard-matrix-5]="matrix-5"
+  [shard-matrix-6]="matrix-6"
   [shard-release]="upgrade install"
 )
 
@@ -46,7 +48,7 @@ declare -A ALIASES=(
   [all]="core ci ${CI_SHARDS[*]}"
   [quick]="format lints tiers tidy unit simulation"
   [whole-program]="end-to-end program workspaces recovery"
-  [matrix]="matrix-1 matrix-2 matrix-3"
+  [matrix]="matrix-1 matrix-2 matrix-3 matrix-5 matrix-6"
 )
 
 # The shards that one kind of code concerns. paths.txt writes them with `@`.

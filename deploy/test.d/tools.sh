@@ -22,7 +22,7 @@ COMMON_LANGUAGES=(c cpp python3 bash csharp go haskell java javascript lisp lua 
   pypy3 python3numpy pytest ruby rust sqlite typescript)
 
 # The stages that need each group of tools. Rust, a C++ compiler and Python are always needed.
-CLUSTERS="cluster cluster-features cluster-machines gateway matrix-1 matrix-2 matrix-3 slow-failures chaos cluster-s3 upgrade"
+CLUSTERS="cluster cluster-features cluster-machines gateway matrix-1 matrix-2 matrix-3 matrix-5 matrix-6 slow-failures chaos cluster-s3 upgrade"
 NEXTEST="$CLUSTERS judging integration program workspaces recovery services microvm microvm-servers docker runc toolchains languages backends restricted builders importers jury-solutions"
 declare -A NEEDED_BY=(
   [nextest]="$NEXTEST sensitivity"
@@ -46,7 +46,7 @@ declare -A NEEDED_BY=(
   [docker]="docker hostile runc runc-hostile install"
   [runc]="runc runc-hostile"
   [workflows]=workflows
-  [namespaces]=cluster-machines
+  [namespaces]="cluster-machines matrix-5 matrix-6"
   [broker]="$CLUSTERS broker clients benches"
 )
 

@@ -12,3 +12,4 @@ mod guides;
 mod linearizability;
 mod machines;
 mod members;
+mod sickness;

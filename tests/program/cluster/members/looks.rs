@@ -31,7 +31,7 @@ pub(super) fn running(gateway: &Member, host: &str) -> usize {
 }
 
 /// `/api/v1/system`.
-pub(super) fn system(gateway: &Member) -> Value {
+pub(crate) fn system(gateway: &Member) -> Value {
     get(gateway, "/api/v1/system").json()
 }
 
@@ -42,14 +42,14 @@ pub(super) fn get(gateway: &Member, path: &str) -> Reply {
 }
 
 /// A submission as a gateway shows it.
-pub(super) fn view(gateway: &Member, id: &str) -> Value {
+pub(crate) fn view(gateway: &Member, id: &str) -> Value {
     let reply = get(gateway, &format!("/api/v1/submissions/{id}"));
     assert_eq!(reply.status, 200, "{reply:?}");
     reply.json()
 }
 
 /// Returns the name of the judgehost that produced the verdict.
-pub(super) fn judged_by(gateway: &Member, id: &str) -> String {
+pub(crate) fn judged_by(gateway: &Member, id: &str) -> String {
     let view = view(gateway, id);
     let host = view["provenance"]["judgehost"].as_str();
     host.unwrap_or_else(|| panic!("{view}")).to_owned()

@@ -18,12 +18,12 @@ pub(super) fn producer(fixture: &Fixture) -> &str {
 }
 
 /// Returns an allowed name for a reply queue.
-fn queue_name(fixture: &Fixture) -> String {
+pub(crate) fn queue_name(fixture: &Fixture) -> String {
     format!("gavel.reply.{}.{}", producer(fixture), client::random())
 }
 
 /// Returns the properties of a new request whose replies go to `queue`.
-pub(super) fn properties(fixture: &Fixture, queue: &str) -> BasicProperties {
+pub(crate) fn properties(fixture: &Fixture, queue: &str) -> BasicProperties {
     BasicProperties::default()
         .with_content_type("application/json".into())
         .with_delivery_mode(2)
@@ -32,7 +32,7 @@ pub(super) fn properties(fixture: &Fixture, queue: &str) -> BasicProperties {
         .with_reply_to(queue.into())
 }
 
-pub(super) fn send(
+pub(crate) fn send(
     wire: &AmqpClient,
     fixture: &Fixture,
     properties: BasicProperties,
@@ -72,7 +72,7 @@ fn wrong() -> Value {
 }
 
 /// Waits for the next reply, and returns its type and body.
-pub(super) fn next_reply(wire: &AmqpClient, queue: &str) -> (String, Value) {
+pub(crate) fn next_reply(wire: &AmqpClient, queue: &str) -> (String, Value) {
     let mut reply = None;
     within("a reply arrives", WAIT_TIMEOUT, || {
         reply = wire.take(queue);
