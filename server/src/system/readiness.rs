@@ -157,11 +157,8 @@ impl Readiness {
         let is_full = || {
             disk_space::free_space(store.directory(), disk_space::RESERVE_BYTES) == FreeSpace::None
         };
-        let cause = match store.shortage() {
-            Some(shortage) if !store.is_out_of_space() => shortage.to_string(),
-            _ if store.is_out_of_space() || is_full() => "its disk is full".to_owned(),
-            _ => return None,
-        };
+        let cannot_write = store.shortage().is_some() || store.is_out_of_space() || is_full();
+        let cause = self.gateway_sickness().filter(|_| cannot_write)?;
         Some(format!(
             "this gateway is behind because it cannot write: {cause}"
         ))
