@@ -29,9 +29,10 @@ info:
     your new queue, or read them from your tenant's feed.
 
     Set `user_id` to the user name of your connection. The broker rejects any other value, and the
-    submission counts for that user. An invalid message is kept in the queue `gavel.v1.invalid` with
-    the reason, and is not retried. `expiration` says how long you need the verdict, counted from
-    `timestamp` or, without one, from when the message is read.
+    submission counts for that user. A server with accounts rejects a message without it, with
+    `missing_user_id`. An invalid message is kept in the queue `gavel.v1.invalid` with the reason,
+    and is not retried. `expiration` says how long you need the verdict, counted from `timestamp`
+    or, without one, from when the message is read.
 
     These formats are also accepted:
 

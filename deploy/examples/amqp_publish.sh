@@ -2,10 +2,11 @@
 # Submits a Python program for the problem hello and prints the verdict. Needs Debian's amqp-tools
 # and jq.
 #
-# These tools cannot set a message ID or user and do not support publisher confirms. The request is
-# therefore a CloudEvent, which has its own ID, for the tenant `anonymous`. The reply
-# `submission.accepted.v1` confirms it. If that reply does not arrive, publish the same event again:
-# duplicates are harmless. The reply queue is named by a UUID, which every producer may declare.
+# These tools cannot set `user_id`, so only a server without accounts accepts the request. They have
+# no message ID or publisher confirms either. The request is therefore a CloudEvent, which has its
+# own ID, and the reply `submission.accepted.v1` confirms it. If that reply does not arrive, publish
+# the same event again: duplicates are harmless. The reply queue is named by a UUID, which every
+# producer may declare.
 set -euo pipefail
 url=${AMQP_URL:-amqp://guest:guest@localhost:5672/%2f}
 id=$(cat /proc/sys/kernel/random/uuid)

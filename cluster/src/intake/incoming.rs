@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use judging::ids::{TenantId, Timestamp};
+use judging::ids::Timestamp;
 use judging::run_spec::MaxLimits;
 use judging::submissions::Priority;
 
@@ -100,9 +100,6 @@ pub struct IntakeBounds {
     /// How long a deferred request is held before it is requeued. Must be less than the broker's
     /// consumer timeout (30 minutes), which closes the whole channel.
     pub hold: Duration,
-    /// The tenant for messages without `user_id`, which some clients cannot set. `None` rejects
-    /// such messages.
-    pub anonymous: Option<TenantId>,
     /// The permissions of producers that are not in `producers`.
     pub default_producer: ProducerPermissions,
     /// Permissions by broker user name.
@@ -120,7 +117,6 @@ impl Default for IntakeBounds {
                 memory_bytes: 2 << 30,
             },
             hold: Duration::from_secs(20 * 60),
-            anonymous: Some(TenantId("anonymous".to_owned())),
             default_producer: ProducerPermissions::default(),
             producers: BTreeMap::new(),
         }

@@ -13,6 +13,8 @@ use crate::messages::ReplyTo;
 
 /// The header that names the original producer of a replayed message.
 pub(super) const FOR: &str = "x-gavel-user-id";
+/// The producer of messages without `user_id`, which only a server without accounts accepts.
+const ANONYMOUS: &str = "anonymous";
 
 /// Returns the sender that the broker verified. A user who replays messages may name the original
 /// sender, but only if that user is trusted.
@@ -20,22 +22,12 @@ pub(super) fn sender<'a>(incoming: &'a IncomingMessage, bounds: &IntakeBounds) -
     let user = incoming.user_id.as_deref()?;
     let other = incoming.text_header(FOR);
     let other = other.filter(|_| bounds.producer_permissions(user).may_impersonate);
-    Some(other.unwrap_or(user))
+    Some(other.unwrap_or(user)).filter(|name| !name.is_empty())
 }
 
 /// Returns the producer's broker user name, or the anonymous tenant.
-pub(super) fn producer(
-    incoming: &IncomingMessage,
-    bounds: &IntakeBounds,
-) -> Result<String, ProblemDetails> {
-    match (sender(incoming, bounds), &bounds.anonymous) {
-        (Some(user), _) if !user.is_empty() => Ok(user.to_owned()),
-        (_, Some(tenant)) => Ok(tenant.0.clone()),
-        (_, None) => Err(ProblemDetails::new(
-            Code::MissingUserId,
-            "user_id is missing: set it to the user name of your broker connection",
-        )),
-    }
+pub(super) fn producer<'a>(incoming: &'a IncomingMessage, bounds: &IntakeBounds) -> &'a str {
+    sender(incoming, bounds).unwrap_or(ANONYMOUS)
 }
 
 /// Returns the tenant whose quota the submission counts against.
@@ -77,11 +69,11 @@ pub(super) fn reply_to(
         Some(queue) if !queue.is_empty() && !opened.silent => queue,
         _ => return Ok(None),
     };
-    let producer = producer(incoming, bounds)?;
-    if !may_reply_to(queue, &producer, bounds.producer_permissions(&producer)) {
+    let producer = producer(incoming, bounds);
+    if !may_reply_to(queue, producer, bounds.producer_permissions(producer)) {
         let unknown = match sender(incoming, bounds) {
             Some(_) => "",
-            None => " (the producer of messages without user_id)",
+            None => " (the message has no user_id: set it to the user name of your connection)",
         };
         let message = format!(
             "the reply queue {:?} is not allowed for {producer:?}{unknown}: use direct reply-to, a queue that the broker named, or one called \

@@ -13,7 +13,7 @@ use serde_json::Value;
 use uuid::Uuid;
 
 use super::opened::{Opened, check_media_type, json, object, of_properties};
-use super::origin::{producer, reply_to, tenant};
+use super::origin::{producer, reply_to, sender, tenant};
 use super::{
     Code, IncomingMessage, IntakeBounds, ProblemDetails, celery, cloud_events, nestjs, properties,
 };
@@ -86,6 +86,8 @@ pub struct SubmissionRequest {
     pub id: SubmissionId,
     /// The tenant whose quota applies.
     pub tenant: TenantId,
+    /// Whether the message has a `user_id`. A server with accounts needs it to find the tenant.
+    pub names_producer: bool,
     /// The submitting user within the tenant.
     pub user: UserId,
     /// The submission or the run.
@@ -131,7 +133,7 @@ pub fn parse_submission_request(
         let message = format!("the body has {has} bytes, more than the {max} allowed");
         return Err(ProblemDetails::new(Code::BodyTooLarge, message));
     }
-    let producer = producer(incoming, bounds)?;
+    let producer = producer(incoming, bounds);
     let opened = open(incoming)?;
     let is_run = properties::is_run(opened.kind.as_deref())?;
     if incoming.delivery_mode != Some(2) {
@@ -140,7 +142,7 @@ pub fn parse_submission_request(
         return Err(ProblemDetails::new(Code::NotPersistent, message));
     }
     let message_id = properties::message_id(opened.message_id.as_deref())?;
-    let tenant = tenant(incoming, &opened, &producer, bounds)?;
+    let tenant = tenant(incoming, &opened, producer, bounds)?;
     let reply = reply_to(incoming, &opened, bounds)?;
     let final_reply_only = properties::wants_final_reply_only(incoming, &opened)?;
     let expires_at = properties::expires_at(incoming, &opened)?;
@@ -150,7 +152,7 @@ pub fn parse_submission_request(
         JsonFieldReader::of(opened.body.into(), Interface::RabbitMq).map_err(placed)?;
     let id = match fields.text("id").map_err(placed)? {
         Some(text) => named_id(&text, at)?,
-        None => derived_id(&producer, opened.source.as_deref(), &message_id),
+        None => derived_id(producer, opened.source.as_deref(), &message_id),
     };
     let user = fields.read_user().map_err(placed)?;
     let user = user.unwrap_or_else(|| UserId(tenant.0.clone()));
@@ -178,12 +180,13 @@ pub fn parse_submission_request(
     let sent_at = opened.sent_at.filter(|_| work.is_in_contest());
     Ok(SubmissionRequest {
         id,
+        names_producer: sender(incoming, bounds).is_some(),
         user,
         work,
         webhook,
         warnings,
         is_strict,
-        priority: priority.min(bounds.producer_permissions(&producer).highest),
+        priority: priority.min(bounds.producer_permissions(producer).highest),
         arrived_at: incoming.arrived_at,
         received_at: properties::submitted_at(incoming, sent_at),
         expires_at,

@@ -66,7 +66,7 @@ impl Shared {
                 problem,
                 to: super::reply_address(&incoming, &self.bounds),
                 message_id: incoming.message_id.clone(),
-                producer: origin::producer(&incoming, &self.bounds).ok().map(TenantId),
+                producer: origin::producer(&incoming, &self.bounds).into(),
                 metadata: None,
             })),
         };
@@ -220,10 +220,7 @@ impl Shared {
 
     /// Returns the reply queue of a rejected message, and the feeds of its tenant.
     async fn addresses_for(&self, refusal: &Rejection) -> Vec<ReplyTo> {
-        let feeds = match &refusal.producer {
-            Some(producer) => self.acceptor.feed_queues(producer.clone()).await,
-            None => Vec::new(),
-        };
+        let feeds = self.acceptor.feed_queues(refusal.producer.clone()).await;
         let feeds = feeds.into_iter().map(|queue| ReplyTo {
             queue,
             correlation_id: None,
@@ -249,7 +246,7 @@ struct Rejection {
     problem: ProblemDetails,
     to: Option<ReplyTo>,
     message_id: Option<String>,
-    producer: Option<TenantId>,
+    producer: TenantId,
     /// Known only if the body was valid.
     metadata: Option<Metadata>,
 }
@@ -261,7 +258,7 @@ impl Rejection {
             to: request.reply,
             message_id: Some(request.message_id),
             metadata: request.work.metadata().cloned(),
-            producer: Some(request.tenant),
+            producer: request.tenant,
         }
     }
 

@@ -220,10 +220,12 @@ fn tenant_comes_from_the_user_that_the_broker_authenticated() {
     assert_eq!(tenant(Some("platform"), Some("a b")), "forbidden_tenant");
     assert_eq!(tenant(None, None), "anonymous");
     assert_eq!(tenant(None, Some("school")), "forbidden_tenant");
-    let mut strict = bounds();
-    strict.anonymous = None;
-    let problem = parse_submission_request(&with(|m| m.user_id = None), &strict).unwrap_err();
-    assert_eq!(problem.code, "missing_user_id");
+    let names_producer =
+        |user: Option<&str>| good(&with(|m| m.user_id = user.map(Into::into))).names_producer;
+    assert_eq!(
+        [Some("school"), Some("anonymous"), Some(""), None].map(names_producer),
+        [true, true, false, false]
+    );
 }
 
 #[test]

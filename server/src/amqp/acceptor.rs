@@ -94,6 +94,9 @@ impl RequestAcceptor {
         let mut caller = access
             .producer_caller(&order.tenant, order.user.clone())
             .await?;
+        if !order.names_producer {
+            access.admit_unnamed_producer()?;
+        }
         caller.request = Some(Box::new(RequestTrace {
             id: format!("{:.128}", order.message_id),
             traceparent: order.traceparent.clone(),

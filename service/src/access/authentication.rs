@@ -4,6 +4,8 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use actors::admission::LimitPolicy;
+use judging::codes::Code;
+use judging::drafts::DraftError;
 use judging::ids::{SubmissionId, TenantId, Timestamp, UserId};
 use judging::submissions::{USER_NAME_RULE, is_user_name};
 
@@ -159,6 +161,20 @@ impl Access {
             acts_for_user: user.as_str() != producer.as_str(),
             ..Caller::new(tenant, user, role.into())
         })
+    }
+
+    /// Refuses a message without `user_id` if there are accounts, because it would belong to no
+    /// tenant. Call it after [`Access::producer_caller`], which waits for new accounts.
+    pub fn admit_unnamed_producer(&self) -> Result<(), Refusal> {
+        if self.is_authentication_disabled()? {
+            return Ok(());
+        }
+        let message = "the message names no producer: set its property user_id to the user name \
+                       of your broker connection, and publish it again";
+        Err(Refusal::Never(DraftError::new(
+            Code::MissingUserId,
+            message,
+        )))
     }
 
     /// Waits until a caller's rights change or end through revocation, expiry, sign-out, the loss

@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use crate::cluster::fixture::wire::{AmqpClient, PublishResult};
 use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, client, verdict};
 use crate::common::http::post;
+use crate::common::people::{Caller, admin};
 use crate::common::tasks::panic_after_start;
 use crate::common::waiting::within;
 
@@ -244,4 +245,38 @@ fn a_run_gets_its_output_and_the_final_reply_has_the_warnings() {
     send(&wire, &fixture, strict, &body);
     let rejection = wait_for_reply(&wire, &queue, "rejected");
     assert_eq!(rejection["error"]["code"], "invalid_request");
+}
+
+#[test]
+fn message_without_user_id_is_rejected_once_there_are_accounts() {
+    let fixture = Fixture::new();
+    let gateway = fixture.gateway("g1");
+    let wire = fixture.wire();
+    let send_unnamed = |body: &Value| {
+        let queue = uuid::Uuid::new_v4().to_string();
+        wire.declare(&queue, FieldTable::default());
+        let properties = BasicProperties::default()
+            .with_content_type("application/json".into())
+            .with_delivery_mode(2)
+            .with_message_id(client::random().into())
+            .with_reply_to(queue.as_str().into());
+        send(&wire, &fixture, properties, body);
+        queue
+    };
+    let accepted = wait_for_reply(&wire, &send_unnamed(&wrong()), "queued");
+    assert_eq!(accepted["tenant"], "anonymous");
+
+    let data = &gateway.start.data;
+    admin(data, "init");
+    let operator = Caller::of(&admin(data, "key add --role operator"));
+    let unnamed = wrong();
+    let error = &wait_for_reply(&wire, &send_unnamed(&unnamed), "rejected")["error"];
+    assert_eq!(error["code"], "missing_user_id");
+    let detail = error["detail"].as_str().unwrap();
+    assert!(detail.contains("set its property user_id"), "{detail}");
+    let path = format!("submissions/{}", unnamed["id"].as_str().unwrap());
+    assert_eq!(operator.get(gateway.url(), &path).status, 404);
+
+    wait_for_reply(&wire, &order(&wire, &fixture, &unnamed), "queued");
+    assert_eq!(operator.get(gateway.url(), &path).status, 200);
 }
