@@ -44,6 +44,8 @@ info:
       defaults to its `correlationId`.
     - CloudEvents 1.0 of the type `submission.create.v1` or `run.create.v1`: structured, or binary
       with the header prefix `cloudEvents:` or `cloudEvents_`.
+    - AMQP 1.0 messages with the JSON in a string or in bytes. A message without a type asks for a
+      run if its body has `stdin` or `inputs`, and no `problem`. A string may have both.
 
     With direct reply-to, a producer needs only write permission on `gavel.v1.intake`. It needs
     configure and read permission on any other reply queue, and read permission on its feed. The
@@ -101,10 +103,11 @@ channels:
     title: Replies
     description: |
       Replies go through the default exchange to the queue in `replyTo`. Allowed are
-      `amq.rabbitmq.reply-to` (direct reply-to), a queue named by the broker (`amq.gen-...`), by
-      aio-pika (`amq_` and 32 hex digits) or by Celery (a UUID), `gavel.reply.NAME...` with the
-      producer's own name, and any prefixes that the operator has configured. The final reply may
-      arrive before the accepted reply.
+      `amq.rabbitmq.reply-to` (direct reply-to), a queue named by the broker (`amq.gen-...`,
+      `amq.dyn-...`), by one of RabbitMQ's AMQP 1.0 clients (`client.gen-...`), by aio-pika (`amq_`
+      and 32 hex digits) or by Celery (a UUID), `gavel.reply.NAME...` with the producer's own name,
+      and any prefixes that the operator has configured. The final reply may arrive before the
+      accepted reply.
     servers: [{$ref: '#/servers/broker'}]
     messages:
       accepted: {$ref: '#/components/messages/accepted'}

@@ -28,7 +28,7 @@ pub use connecting::{ConnectionPurpose, read_certificates};
 pub(crate) use consuming::start_consumer;
 pub use error::BrokerError;
 pub use state::BrokerState;
-pub(crate) use stored::Stored;
+pub(crate) use stored::{Stored, value_body};
 
 use std::os::fd::OwnedFd;
 use std::sync::Arc;

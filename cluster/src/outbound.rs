@@ -18,3 +18,4 @@ pub use feeds::{FEED_RECORDS, Feed};
 pub use parts::{OutboundSender, OutputInclusion, ResultPayloadBuilder};
 pub use replies::REPLY_CURSOR;
 pub use sender::ReplySender;
+pub(crate) use sender::is_named_by_broker;

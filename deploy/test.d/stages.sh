@@ -314,6 +314,12 @@ check_broker() {
   as_root env PATH="$PATH" deploy/examples/check "$gavel"
 }
 
+# Producers of AMQP 1.0, which Debian's RabbitMQ lacks.
+check_amqp-1-0() {
+  build
+  as_root env PATH="$PATH" GAVEL_RABBITMQ_VERSION="$RABBITMQ_VERSION" deploy/examples/check "$gavel" --amqp-1.0
+}
+
 # Runs the tests of the current stage on a private broker.
 run_cluster_tests() {
   local broker

@@ -8,7 +8,7 @@ declare -A TIERS=(
     judging integration program page broker cluster"
   [shard-browser]="page-features page-firefox"
   [shard-workspaces]="workspaces recovery"
-  [shard-cluster]="cluster-features cluster-machines"
+  [shard-cluster]="cluster-features cluster-machines amqp-1-0"
   [shard-kubernetes]="kubernetes"
   [shard-gateway]="gateway"
   [shard-docker]="docker hostile"

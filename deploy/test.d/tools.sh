@@ -26,7 +26,7 @@ CLUSTERS="cluster cluster-features cluster-machines gateway matrix-1 matrix-2 ma
 NEXTEST="$CLUSTERS judging integration program workspaces recovery services microvm microvm-servers docker runc toolchains languages backends restricted builders importers jury-solutions"
 declare -A NEEDED_BY=(
   [nextest]="$NEXTEST sensitivity"
-  [root]="$NEXTEST hostile runc-hostile page page-features page-firefox api clients packages benches broker cgroup-v2 spares-without-root install"
+  [root]="$NEXTEST hostile runc-hostile page page-features page-firefox api clients packages benches broker amqp-1-0 cgroup-v2 spares-without-root install"
   [rust-lints]="format lints documentation tidy"
   [all-languages]="languages packages"
   [frameworks]=builders
@@ -35,7 +35,7 @@ declare -A NEEDED_BY=(
   [python-lints]="scripts client-lints"
   [deny]="dependencies advisories"
   [scripts]="scripts page-lints client-lints"
-  [web]="page-lints client-lints clients page page-features page-firefox api program workspaces recovery broker cluster cluster-features install"
+  [web]="page-lints client-lints clients page page-features page-firefox api program workspaces recovery broker amqp-1-0 cluster cluster-features install"
   [browser]="page page-features"
   [firefox]=page-firefox
   [apps]=page-features
@@ -47,7 +47,7 @@ declare -A NEEDED_BY=(
   [runc]="runc runc-hostile"
   [workflows]=workflows
   [namespaces]="cluster-machines matrix-5 matrix-6"
-  [broker]="$CLUSTERS broker clients benches"
+  [broker]="$CLUSTERS broker amqp-1-0 clients benches"
 )
 
 # needs GROUP STAGE...: succeeds if one of the stages needs the group.

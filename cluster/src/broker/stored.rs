@@ -1,5 +1,5 @@
 //! Parses messages as a stream stores them: as AMQP 1.0 sections, whichever protocol published
-//! them. Parsing is done in place.
+//! them. The intake gets some bodies in that form too. Parsing is done in place.
 //!
 //! **Invariant**: no message can crash the parser, however deeply its values are nested. Judgehosts
 //! may publish messages, and they run untrusted programs.
@@ -11,6 +11,7 @@ const ANNOTATIONS: i64 = 0x72;
 const PROPERTIES: i64 = 0x73;
 const APPLICATION_PROPERTIES: i64 = 0x74;
 const DATA: i64 = 0x75;
+const VALUE: i64 = 0x77;
 
 /// A stream message with its offset.
 pub(crate) struct Stored {
@@ -88,15 +89,28 @@ impl Stored {
         pairs.filter_map(move |(key, value)| (key == Value::Text(name)).then_some(value))
     }
 
-    /// Returns the first section of a kind. The broker's section precedes any that a publisher has
-    /// forged.
     fn section(&self, wanted: i64) -> Option<Value<'_>> {
-        let mut input = Input(&self.sections);
-        loop {
-            let (kind, value) = input.described()?;
-            if kind == Value::Number(wanted) {
-                return Some(value);
-            }
+        first_section(&self.sections, wanted)
+    }
+}
+
+/// Returns the content of an `amqp-value` section, if it is a string or a binary.
+pub(crate) fn value_body(sections: &[u8]) -> Option<&[u8]> {
+    match first_section(sections, VALUE)? {
+        Value::Text(text) => Some(text.as_bytes()),
+        Value::Bytes(bytes) => Some(bytes),
+        _ => None,
+    }
+}
+
+/// Returns the first section of a kind. The broker's section precedes any that a publisher has
+/// forged.
+fn first_section(sections: &[u8], wanted: i64) -> Option<Value<'_>> {
+    let mut input = Input(sections);
+    loop {
+        let (kind, value) = input.described()?;
+        if kind == Value::Number(wanted) {
+            return Some(value);
         }
     }
 }
@@ -253,6 +267,7 @@ mod tests {
             let mixed = [&MESSAGE[..cut], &bytes].concat();
             for message in [stored(&bytes), stored(&mixed)] {
                 let _ = (message.key(), message.id(), message.kind(), message.number("n"), message.body().len());
+                let _ = value_body(&message.sections);
             }
         }
     }

@@ -11,9 +11,11 @@
 pub mod acceptor;
 pub mod amqp;
 
+mod amqp_value;
 mod celery;
 mod cloud_events;
 mod incoming;
+mod message_type;
 mod nestjs;
 mod opened;
 mod origin;

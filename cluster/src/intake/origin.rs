@@ -10,6 +10,7 @@ use uuid::Uuid;
 use super::opened::{Opened, shortened};
 use super::{Code, IncomingMessage, IntakeBounds, ProblemDetails, ProducerPermissions};
 use crate::messages::ReplyTo;
+use crate::outbound::is_named_by_broker;
 
 /// The header that names the original producer of a replayed message.
 pub(super) const FOR: &str = "x-gavel-user-id";
@@ -69,6 +70,8 @@ pub(super) fn reply_to(
         Some(queue) if !queue.is_empty() && !opened.silent => queue,
         _ => return Ok(None),
     };
+    // An AMQP 1.0 producer gives an address, which older brokers do not turn into a name.
+    let queue = queue.strip_prefix("/queues/").unwrap_or(queue);
     let producer = producer(incoming, bounds);
     if !may_reply_to(queue, producer, bounds.producer_permissions(producer)) {
         let unknown = match sender(incoming, bounds) {
@@ -95,10 +98,12 @@ pub(super) fn reply_to(
 
 fn may_reply_to(queue: &str, producer: &str, rules: &ProducerPermissions) -> bool {
     let is_random = |digits: &str| digits.len() == 32 && Uuid::try_parse(digits).is_ok();
-    // Direct reply-to, and the queues that the broker, aio-pika and Celery name. A producer cannot
-    // guess such a name of another producer, so it cannot send replies into that queue.
+    // Direct reply-to, and the queues that the broker, RabbitMQ's AMQP 1.0 clients, aio-pika and
+    // Celery name. A producer cannot guess such a name of another producer, so it cannot send
+    // replies into that queue.
     let is_unguessable = queue.starts_with("amq.rabbitmq.reply-to.")
-        || queue.starts_with("amq.gen-")
+        || is_named_by_broker(queue)
+        || queue.strip_prefix("client.gen-").is_some_and(is_base64_id)
         || queue.strip_prefix("amq_").is_some_and(is_random)
         || (queue.len() == 36 && Uuid::try_parse(queue).is_ok());
     let is_own = queue.starts_with(&format!("gavel.reply.{producer}."));
@@ -107,4 +112,10 @@ fn may_reply_to(queue: &str, producer: &str, rules: &ProducerPermissions) -> boo
         .iter()
         .any(|prefix| queue.starts_with(prefix));
     is_unguessable || is_own || is_configured
+}
+
+/// Whether a text has at least 128 bits in URL-safe base64.
+fn is_base64_id(text: &str) -> bool {
+    let is_digit = |byte: u8| byte.is_ascii_alphanumeric() || b"-_".contains(&byte);
+    text.len() >= 22 && text.bytes().all(is_digit)
 }

@@ -3,28 +3,13 @@
 use judging::ids::Timestamp;
 use judging::submissions::Priority;
 
-use super::opened::{CREATE, CREATE_RUN, Opened, shortened};
+use super::opened::{Opened, shortened};
 use super::{Code, IncomingMessage, ProblemDetails};
 
 /// The header that selects the replies: `all` or `final`.
 const REPLY: &str = "x-gavel-reply";
 /// A send time more than a day old is considered wrong and is ignored.
 const LONGEST_WAIT_MS: i64 = 24 * 3600 * 1000;
-
-/// Returns whether the message asks for a run instead of a submission.
-pub(super) fn is_run(kind: Option<&str>) -> Result<bool, ProblemDetails> {
-    match kind {
-        None | Some(CREATE) => Ok(false),
-        Some(CREATE_RUN) => Ok(true),
-        Some(kind) => {
-            let message = format!(
-                "type is {:?}, not {CREATE} or {CREATE_RUN}",
-                shortened(kind)
-            );
-            Err(ProblemDetails::new(Code::UnknownType, message))
-        }
-    }
-}
 
 /// Returns whether the producer wants only the verdict or the rejection.
 pub(super) fn wants_final_reply_only(

@@ -12,10 +12,12 @@ use judging::trace::is_traceparent;
 use serde_json::Value;
 use uuid::Uuid;
 
+use super::message_type::MessageType;
 use super::opened::{Opened, check_media_type, json, object, of_properties};
 use super::origin::{producer, reply_to, sender, tenant};
 use super::{
-    Code, IncomingMessage, IntakeBounds, ProblemDetails, celery, cloud_events, nestjs, properties,
+    Code, IncomingMessage, IntakeBounds, ProblemDetails, amqp_value, celery, cloud_events, nestjs,
+    properties,
 };
 use crate::messages::{ReplyForm, ReplyTo};
 
@@ -39,15 +41,17 @@ pub enum RequestedWork {
 impl RequestedWork {
     fn read(
         fields: &mut JsonFieldReader,
-        is_run: bool,
+        message_type: MessageType,
         bounds: &IntakeBounds,
     ) -> Result<Self, DraftError> {
-        if is_run {
+        if message_type == MessageType::Run {
             return Ok(Self::Run(Box::new(
                 fields.read_run_request(bounds.run_limits)?,
             )));
         }
-        let body = fields.read_submission()?;
+        let body = fields
+            .read_submission()
+            .map_err(|error| message_type.explain(error))?;
         body.source.check(SubmissionSizeLimits {
             source_bytes: bounds.source_bytes,
             files: bounds.files,
@@ -135,10 +139,10 @@ pub fn parse_submission_request(
     }
     let producer = producer(incoming, bounds);
     let opened = open(incoming)?;
-    let is_run = properties::is_run(opened.kind.as_deref())?;
+    let message_type = MessageType::of(incoming, &opened)?;
     if incoming.delivery_mode != Some(2) {
-        let message =
-            "delivery_mode must be 2 (persistent), so that the message survives a broker restart";
+        let message = "delivery_mode must be 2 (persistent; in AMQP 1.0, durable), \
+                       so that the message survives a broker restart";
         return Err(ProblemDetails::new(Code::NotPersistent, message));
     }
     let message_id = properties::message_id(opened.message_id.as_deref())?;
@@ -156,7 +160,7 @@ pub fn parse_submission_request(
     };
     let user = fields.read_user().map_err(placed)?;
     let user = user.unwrap_or_else(|| UserId(tenant.0.clone()));
-    let work = RequestedWork::read(&mut fields, is_run, bounds).map_err(placed)?;
+    let work = RequestedWork::read(&mut fields, message_type, bounds).map_err(placed)?;
     let webhook = fields.value("webhook", "an object").map_err(placed)?;
     let mut warnings = unknown_field_warnings(&fields.unread_fields().map_err(placed)?);
     let is_strict = prefers_strict_handling(
@@ -205,6 +209,7 @@ pub fn parse_submission_request(
 /// # Errors
 /// An unsupported content type or encoding, invalid JSON, or a malformed envelope.
 fn open(incoming: &IncomingMessage) -> Result<Opened, ProblemDetails> {
+    let incoming = &*amqp_value::decoded(incoming)?;
     if celery::is_call(incoming) {
         celery::open(incoming)
     } else if cloud_events::is_structured(incoming) {

@@ -1,5 +1,6 @@
 //! Checks the intake against the published schemas and examples.
 
+mod amqp_1_0;
 mod fields;
 mod replies;
 mod wrappings;

@@ -185,12 +185,12 @@ impl ReplySender {
 
     async fn attempt(&self, message: Message) -> Result<(), Failed> {
         let is_direct = message.key.starts_with("amq.rabbitmq.reply-to.");
-        let is_named_by_broker = message.key.starts_with("amq.gen-");
+        let cannot_return = is_named_by_broker(&message.key);
         match self.publish(message).await {
             Ok(()) => Ok(()),
             // The broker returns a message to a direct reply-to address even if it delivers it.
             Err(PublishError::Unroutable) if is_direct => Ok(()),
-            Err(PublishError::Unroutable) if is_named_by_broker => Err(Failed::Permanently(
+            Err(PublishError::Unroutable) if cannot_return => Err(Failed::Permanently(
                 "the queue is gone, and only the broker can choose its name",
             )),
             Err(PublishError::Unroutable) => {
@@ -201,6 +201,11 @@ impl ReplySender {
             Err(error) => Err(Failed::Temporarily(error.to_string())),
         }
     }
+}
+
+/// Whether the broker has chosen a queue's name, for AMQP 0.9.1 or for a dynamic source of 1.0.
+pub(crate) fn is_named_by_broker(queue: &str) -> bool {
+    queue.starts_with("amq.gen-") || queue.starts_with("amq.dyn-")
 }
 
 impl<'a> Waiting<'a> {
