@@ -20,7 +20,7 @@ use store::event_log::LogError;
 use store::retention::policy::RetentionConfig;
 use supervision::impl_supervision_handlers;
 
-pub use self::cleaner::{Cleaner, ExpiryStream};
+pub use self::cleaner::{Cleaner, ExpiryStream, UnsentVerdicts};
 pub use self::obsolete::ObsoleteRecordChecker;
 pub use self::scan::{CleanupPreview, dry_run};
 

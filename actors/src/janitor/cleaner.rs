@@ -3,6 +3,7 @@
 //! A single server applies its own decisions. In a cluster the leader publishes them, and every
 //! gateway applies them. Until its stream says so, each one acts like a single server.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,7 +13,7 @@ use store::event_log::{EventLog, LogError};
 use store::records::Records;
 use store::retention::guard::RetentionGuard;
 use store::retention::policy::Periods;
-use store::{CleanupStep, Expiry, ExpiryStart, Store, StoreError};
+use store::{CleanupStep, Expiry, ExpiryStart, Store, StoreError, SubmissionHead};
 
 use crate::contests::Registry;
 use crate::format_error_chain;
@@ -23,6 +24,9 @@ use crate::problems::ProblemLibrary;
 const LOCAL_DELAY_MS: i64 = 10_000;
 /// How often a deletion looks whether the scoreboards have caught up.
 const FOLLOW_INTERVAL: Duration = Duration::from_millis(5);
+
+/// For each submission, the reply queues and feeds to which its verdict has yet to be sent.
+pub type UnsentVerdicts = HashMap<SubmissionId, Vec<String>>;
 
 /// What the janitor of a gateway needs from its cluster.
 pub trait ExpiryStream: Send + Sync {
@@ -37,6 +41,12 @@ pub trait ExpiryStream: Send + Sync {
 
     /// Whether the stream has a history, which the end of local expiry must follow.
     fn can_start(&self) -> bool;
+
+    /// Returns the verdicts of these submissions that producers still wait for. Blocks.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    fn unsent_verdicts(&self, heads: &[SubmissionHead]) -> Result<UnsentVerdicts, StoreError>;
 
     /// Publishes the end of local expiry, and resolves when this gateway has applied it.
     fn start(&self, start: ExpiryStart) -> BoxFuture<'_, Result<(), LogError>>;

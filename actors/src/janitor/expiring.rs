@@ -1,11 +1,11 @@
 //! Deletes expired submissions and outputs. It reads on blocking threads, and decides in small
 //! batches.
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use contests::scoreboards::Outcome;
 use judging::amendments::OPEN_REJUDGING_KEY_PREFIX;
-use judging::ids::{SubmissionId, TenantId, UserId};
+use judging::ids::{SubmissionId, TenantId, Timestamp, UserId};
 use judging::records::{Aggregate, REJUDGING, REVISION};
 use store::event_log::LogError;
 use store::retention::policy::Policy;
@@ -14,7 +14,8 @@ use store::{
     SubmissionHead,
 };
 
-use super::cleaner::{Cleaner, Cutoff};
+use super::cleaner::{Cleaner, Cutoff, UnsentVerdicts};
+use super::obsolete::DAY_MS;
 use super::scan::{Chunk, Scan};
 use crate::ownership::Origin;
 use crate::progress;
@@ -23,6 +24,9 @@ use crate::usage::ObjectUsesSnapshot;
 
 /// Deletions per commit. That is a few hundred rows, which take milliseconds on the store thread.
 const DELETE_BATCH_SIZE: usize = 10;
+/// How long an expired submission is kept for a reply or a feed. A consumer that has gone for good
+/// must not suspend its tenant's retention.
+const MAX_PRODUCER_WAIT_DAYS: i64 = 7;
 
 /// What happens to one chunk of submissions.
 #[derive(Default)]
@@ -34,6 +38,8 @@ pub(super) struct Plan {
     authors: BTreeSet<(TenantId, UserId)>,
     /// The changes to this store's own index and cursor, which follow the removals.
     bookkeeping: Vec<CleanupStep>,
+    /// What producers lack. It is reported for the submissions that are deleted all the same.
+    unsent: UnsentVerdicts,
 }
 
 impl Plan {
@@ -94,16 +100,30 @@ impl Cleaner {
         let basis = Some(self.basis_of(&chunk.heads)?);
         let policy = read_policy()?;
         let usage = ObjectUsesSnapshot::read(&self.store, self.contests.current())?;
+        // An agreed cutoff must delete the same on every gateway.
+        let may_wait = !cutoff.is_agreed;
+        let unsent = match self.stream.as_deref().filter(|_| may_wait) {
+            Some(stream) => stream.unsent_verdicts(&chunk.heads)?,
+            None => UnsentVerdicts::new(),
+        };
         let has_expired = |head: &SubmissionHead| {
+            let id = head.submission.id;
             let newest_event = head.result.map_or(head.seq, |result| result.seq);
-            // An agreed cutoff must delete the same on every gateway.
-            let waits =
-                || !cutoff.is_agreed && (self.awaits_webhook)(head.submission.id, newest_event);
-            usage.has_expired(&policy, target, &head.submission, cutoff.now) && !waits()
+            let awaits_webhook = || may_wait && (self.awaits_webhook)(id, newest_event);
+            let expired_by = match unsent.contains_key(&id) {
+                true => Timestamp(cutoff.now.0 - MAX_PRODUCER_WAIT_DAYS * DAY_MS),
+                false => cutoff.now,
+            };
+            usage.has_expired(&policy, target, &head.submission, expired_by) && !awaits_webhook()
         };
         let mut plan = self.plan(target, chunk, has_expired)?;
         self.add_copies(&mut plan)?;
-        Ok(Some((Plan { basis, ..plan }, scan)))
+        let plan = Plan {
+            basis,
+            unsent,
+            ..plan
+        };
+        Ok(Some((plan, scan)))
     }
 
     /// Returns the state of the tenants' periods, of the open rejudgings and of these submissions'
@@ -241,13 +261,37 @@ impl Cleaner {
         if !plan.bookkeeping.is_empty() {
             self.store.apply_cleanup(plan.bookkeeping).await?;
         }
-        self.blocking(move |this| {
-            let mut deleted = 0;
+        let deleted = self.blocking(move |this| {
+            let mut deleted = Vec::new();
             for id in ids {
-                deleted += usize::from(!this.store.has_submission(id)?);
+                if !this.store.has_submission(id)? {
+                    deleted.push(id);
+                }
             }
             Ok(deleted)
-        })
-        .await
+        });
+        let deleted = deleted.await?;
+        report_unsent_verdicts(&deleted, &plan.unsent);
+        Ok(deleted.len())
+    }
+}
+
+/// Logs and counts the verdicts that queues will never get. A stored cursor lags, so a queue may
+/// have the first few of them.
+fn report_unsent_verdicts(deleted: &[SubmissionId], unsent: &UnsentVerdicts) {
+    let mut by_queue = BTreeMap::<&str, Vec<String>>::new();
+    for id in deleted {
+        for queue in unsent.get(id).into_iter().flatten() {
+            by_queue.entry(queue).or_default().push(id.to_string());
+        }
+    }
+    for (queue, ids) in by_queue {
+        metrics::counter!("gavel_feed_gaps_total").increment(ids.len() as u64);
+        tracing::error!(
+            queue,
+            submissions = ids.join(" "),
+            "retention has waited {MAX_PRODUCER_WAIT_DAYS} days for this queue, and has deleted \
+             verdicts that it may lack"
+        );
     }
 }

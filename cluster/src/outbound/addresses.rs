@@ -5,7 +5,7 @@ use judging::ids::{JudgementId, SubmissionId};
 use judging::records::{DELIVERY, RecordType};
 use serde::{Deserialize, Serialize};
 use store::OutputDownloadScope;
-use store::records::RecordError;
+use store::records::{RecordError, Records};
 
 use super::OutboundSender;
 use crate::cursor::hashed_receiver_name;
@@ -46,7 +46,7 @@ impl OutboundSender {
         if let Some(outcome) = self.first_outcome(submission).await? {
             return Ok(Some(outcome));
         }
-        let known = self.addresses(submission)?;
+        let known = reply_addresses(&self.records, submission)?;
         let name = name(&address.to);
         if known
             .iter()
@@ -85,29 +85,27 @@ impl OutboundSender {
         let outcome = self.outcome_with_outputs(judgement).await;
         outcome.map_err(RecordError::Read)
     }
+}
 
-    /// Returns all addresses of a submission. An additional one comes with the key of its record.
-    pub(super) fn addresses(
-        &self,
-        submission: SubmissionId,
-    ) -> Result<Vec<(Option<String>, ReplyAddress)>, RecordError> {
-        let note = self
-            .store
-            .submission_note(submission)
-            .map_err(RecordError::Read)?;
-        let note = note
-            .and_then(|note| JobMetadata::read(&note))
-            .unwrap_or_default();
-        let traceparent = note.traceparent;
-        let first = note
-            .reply
-            .map(|to| (None, ReplyAddress { to, traceparent }));
-        let additional = self
-            .records
-            .all_with_prefix(&REPLY_ADDRESSES.with_prefix([&submission]))?;
-        let additional = additional
-            .into_iter()
-            .map(|(key, address)| (Some(key), address));
-        Ok(first.into_iter().chain(additional).collect())
-    }
+/// Returns all addresses of a submission. An additional one comes with the key of its record.
+pub(super) fn reply_addresses(
+    records: &Records,
+    submission: SubmissionId,
+) -> Result<Vec<(Option<String>, ReplyAddress)>, RecordError> {
+    let note = records
+        .store()
+        .submission_note(submission)
+        .map_err(RecordError::Read)?;
+    let note = note
+        .and_then(|note| JobMetadata::read(&note))
+        .unwrap_or_default();
+    let traceparent = note.traceparent;
+    let first = note
+        .reply
+        .map(|to| (None, ReplyAddress { to, traceparent }));
+    let additional = records.all_with_prefix(&REPLY_ADDRESSES.with_prefix([&submission]))?;
+    let additional = additional
+        .into_iter()
+        .map(|(key, address)| (Some(key), address));
+    Ok(first.into_iter().chain(additional).collect())
 }

@@ -68,6 +68,20 @@ impl Feed {
         FEED_CURSORS.key([&self.id])
     }
 
+    /// Returns the position after which the feed begins.
+    fn first_position(&self) -> u64 {
+        match self.has_history {
+            true => 0,
+            false => self.created_after,
+        }
+    }
+
+    /// Returns the event up to which the broker is known to have the feed's verdicts.
+    pub(super) fn stored_position(&self, records: &Records) -> Result<u64, RecordError> {
+        let cursor = records.get(&self.cursor_key())?;
+        Ok(cursor.map_or(self.first_position(), |it| it.lowest_position()))
+    }
+
     /// Returns whether the leader has declared the feed's queue.
     ///
     /// # Errors
@@ -218,7 +232,7 @@ impl FeedTask {
             let read = consumer.position();
             self.note_lag(store.event_log().last_seq().saturating_sub(read));
             if let ConsumerStep::Events(events) = consumer.next().await? {
-                let messages = self.messages(read, &events)?;
+                let messages = self.messages(&events)?;
                 if !messages.is_empty() {
                     self.publish(messages, read).await?;
                     consumer.schedule_cursor_save();
@@ -234,32 +248,15 @@ impl FeedTask {
         if let Some(cursor) = records.get(&key)? {
             return LogConsumer::resume(records, key, cursor, BATCH);
         }
-        let cursor = match self.feed.has_history {
-            true => Cursor::starting_after(0),
-            false => Cursor::starting_after(self.feed.created_after),
-        };
+        let cursor = Cursor::starting_after(self.feed.first_position());
         records.set(&key, &cursor).await?;
         LogConsumer::resume(records, key, cursor, BATCH)
     }
 
-    /// Builds the messages for the tenant's verdicts among the events that follow `read`.
-    fn messages(
-        &self,
-        mut read: u64,
-        events: &[Arc<Sequenced>],
-    ) -> Result<Vec<Message>, FollowError> {
+    /// Builds the messages for the tenant's verdicts among these events.
+    fn messages(&self, events: &[Arc<Sequenced>]) -> Result<Vec<Message>, FollowError> {
         let mut messages = Vec::new();
         for event in events {
-            if event.seq > read.max(self.feed.created_after) + 1
-                && !self.outbound.store.is_skipped_seq(event.seq - 1)?
-            {
-                metrics::counter!("gavel_feed_gaps_total").increment(1);
-                tracing::error!(
-                    queue = self.queue,
-                    "retention deleted events that a feed had not reached; it may lack verdicts"
-                );
-            }
-            read = event.seq;
             if !matches!(event.event, Event::Judged(_) | Event::Amended(_)) {
                 continue;
             }
@@ -308,7 +305,7 @@ impl FeedTask {
             if messages.len() < before {
                 delay = INITIAL_BACKOFF;
             } else if delay > RETRY_DELAY && !std::mem::replace(&mut has_warned, true) {
-                tracing::warn!(queue = self.queue, %error, "a feed is full or unavailable; it will catch up");
+                tracing::warn!(queue = self.queue, %error, "a feed is full or unavailable; its verdicts wait in the store");
             }
             self.note_lag(
                 self.outbound

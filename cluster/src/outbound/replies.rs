@@ -8,7 +8,7 @@ use judging::ids::JudgementId;
 use judging::records::{DELIVERY, RecordType};
 use store::event_log::EventLog;
 
-use super::addresses::REPLY_ADDRESSES;
+use super::addresses::{REPLY_ADDRESSES, reply_addresses};
 use super::sender::MAX_WAITING;
 use super::{OutboundSender, OutputInclusion, ReplyAddress};
 use crate::consumer::{ConsumerStep, FollowError, LogConsumer};
@@ -57,6 +57,8 @@ impl OutboundSender {
                     {
                         consumer.schedule_cursor_save()
                     }
+                    // Retention waits until the stored cursor has passed a submission's last event.
+                    Event::Amended(_) if consumer.is_in_use => consumer.schedule_cursor_save(),
                     _ => {}
                 }
             }
@@ -89,7 +91,7 @@ impl OutboundSender {
         judgement: JudgementId,
     ) -> Result<(), FollowError> {
         // `record` is the key of an address if it is an additional one.
-        for (record, address) in self.addresses(judgement.submission)? {
+        for (record, address) in reply_addresses(&self.records, judgement.submission)? {
             let receiver = hashed_receiver_name(&address.to.queue);
             if !consumer.is_new_for_receiver(&receiver, event.seq) {
                 continue;

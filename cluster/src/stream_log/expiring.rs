@@ -4,18 +4,20 @@
 
 use std::time::Duration;
 
-use actors::janitor::{Cleaner, ExpiryStream};
+use actors::format_error_chain;
+use actors::janitor::{Cleaner, ExpiryStream, UnsentVerdicts};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use store::event_log::LogError;
-use store::records::Records;
-use store::{Expiry, ExpiryStart};
+use store::records::{RecordError, Records};
+use store::{Expiry, ExpiryStart, StoreError, SubmissionHead};
 
 use super::detached::Detached;
 use super::reader::Received;
 use super::{Shared, StreamLog};
 use crate::duty::LeaderDuty;
 use crate::messages::StreamMessage;
+use crate::outbound::unsent_verdicts;
 
 /// A gateway that is further behind its stream deletes nothing by age.
 const MAX_LAG: Duration = Duration::from_secs(5);
@@ -26,6 +28,8 @@ pub struct StreamExpiry {
     pub log: StreamLog,
     /// Whether it works for the whole cluster.
     pub duty: LeaderDuty,
+    /// The records, which say how far replies and feeds have come.
+    pub records: Records,
 }
 
 impl ExpiryStream for StreamExpiry {
@@ -43,6 +47,14 @@ impl ExpiryStream for StreamExpiry {
 
     fn can_start(&self) -> bool {
         self.log.agreement().standing.history.is_some()
+    }
+
+    fn unsent_verdicts(&self, heads: &[SubmissionHead]) -> Result<UnsentVerdicts, StoreError> {
+        let topology = &self.log.shared.topology;
+        unsent_verdicts(&self.records, topology, heads).map_err(|error| match error {
+            RecordError::Read(error) => error,
+            error => StoreError::Broken(format_error_chain(&error)),
+        })
     }
 
     fn start(&self, start: ExpiryStart) -> BoxFuture<'_, Result<(), LogError>> {

@@ -154,6 +154,7 @@ impl SubsystemBuilder<'_> {
             Arc::new(StreamExpiry {
                 log: gateway.log.clone(),
                 duty: gateway.duty.clone(),
+                records: records.clone(),
             })
         });
         let cleaner = Cleaner {

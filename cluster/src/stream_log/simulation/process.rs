@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use actors::contests::{LoadedContestFiles, Registry};
-use actors::janitor::{Cleaner, ExpiryStream};
+use actors::janitor::{Cleaner, ExpiryStream, UnsentVerdicts};
 use actors::problems::ProblemLibrary;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
@@ -17,7 +17,7 @@ use store::event_log::LogError;
 use store::records::Records;
 use store::retention::guard::RetentionGuard;
 use store::retention::policy::RetentionConfig;
-use store::{Expiry, ExpiryStart, Store};
+use store::{Expiry, ExpiryStart, Store, StoreError, SubmissionHead};
 use supervision::clock::ManualClock;
 
 use super::stream::Stream;
@@ -201,6 +201,11 @@ impl ExpiryStream for Link {
 
     fn can_start(&self) -> bool {
         self.shared.agreement().standing.history.is_some()
+    }
+
+    /// The simulation has no producers.
+    fn unsent_verdicts(&self, _: &[SubmissionHead]) -> Result<UnsentVerdicts, StoreError> {
+        Ok(UnsentVerdicts::new())
     }
 
     fn start(&self, start: ExpiryStart) -> BoxFuture<'_, Result<(), LogError>> {

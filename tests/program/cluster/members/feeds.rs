@@ -36,7 +36,7 @@ pub(super) fn add_feed(gateway: &Member, arguments: &str) -> String {
 }
 
 /// Submits over HTTP, and retries while the cluster recovers.
-fn submit(gateway: &Member, key: &Caller) -> String {
+pub(super) fn submit(gateway: &Member, key: &Caller) -> String {
     let key = key.with("idempotency-key", &client::random());
     let key = key.with("x-gavel-user", &client::random());
     let mut id = Value::Null;
@@ -48,7 +48,7 @@ fn submit(gateway: &Member, key: &Caller) -> String {
 }
 
 /// Reads a feed until it has had all of `expected`, and returns the messages by submission.
-fn read_feed(
+pub(super) fn read_feed(
     wire: &AmqpClient,
     queue: &str,
     expected: &BTreeSet<String>,
@@ -108,7 +108,7 @@ fn a_feed_is_complete_after_kills_of_gateways_and_the_broker() {
         wire.delete_queue(queue);
     }
     for gateway in &gateways {
-        assert!(!gateway.log().contains("it may lack verdicts"));
+        assert!(!gateway.log().contains("verdicts that it may lack"));
     }
 }
 

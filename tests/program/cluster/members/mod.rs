@@ -54,6 +54,7 @@ mod toolchains;
 mod transfers;
 mod turns;
 mod unlike;
+mod unsent_verdicts;
 mod uploads;
 mod versions;
 mod watchers;
