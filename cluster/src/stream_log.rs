@@ -25,6 +25,7 @@ mod joining;
 mod markers;
 mod meaning;
 mod outage;
+mod padding;
 mod reader;
 mod rereading;
 #[cfg(test)]
@@ -57,13 +58,14 @@ use tokio::sync::watch;
 use crate::broker::Broker;
 use crate::messages::{Amendments, Envelope, ReplyTo, StreamMessage, VerdictMessage, WakeNotice};
 use crate::publisher::{Message, PublishError, Publisher};
-use crate::topology::{JobQueue, Topology};
+use crate::topology::{JobQueue, StreamRetention, Topology};
 pub use apply::run;
 use doubts::UnconfirmedSubmissions;
 use echoes::Echoes;
 pub use expiring::StreamExpiry;
 pub use handover::{RevocationReplayRequest, RevocationReplayer};
 pub use joining::PeerHistoryAccess;
+pub use padding::pad_periodically;
 pub(crate) use status::Attachment;
 pub use status::ReplicaStatus;
 pub use summary::Agreement;
@@ -142,6 +144,8 @@ pub(crate) struct Shared {
     pub(crate) attachment: watch::Sender<Option<Attachment>>,
     pub(crate) outage: outage::Outage,
     cleaner: OnceLock<Cleaner>,
+    /// The retention of the stream that the replica last attached to.
+    retention: Mutex<StreamRetention>,
 }
 
 /// Metadata that is sent with a submission but is not part of it.
@@ -190,6 +194,7 @@ impl StreamLog {
                 attachment: watch::Sender::new(None),
                 outage: outage::Outage::default(),
                 cleaner: OnceLock::new(),
+                retention: Mutex::new(StreamRetention::LONGEST),
             }),
         }
     }

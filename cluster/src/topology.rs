@@ -3,7 +3,7 @@
 //! Every process declares everything at startup, which leaves existing objects with the same
 //! arguments unchanged. Arguments cannot be changed later, so the names include a version. Changing
 //! arguments requires a new prefix and draining the old queues. Only the leader queue is replaced,
-//! when the [protocol number](crate::protocol) rises.
+//! when the [protocol number](crate::protocol) rises. An existing stream keeps its size and age.
 //!
 //! - **Invariant:** the stream is bound to each exact `job.<pool>.<priority>` and never to `job.#`.
 //!   A message for an unknown pool must match no queue, so that it is returned to its publisher.
@@ -17,12 +17,14 @@ mod arguments;
 mod checking;
 mod declaring;
 mod job_queue;
+mod stream_retention;
 mod wake_queue;
 
 pub(crate) use arguments::INTAKE_LIMIT;
 pub use checking::BrokerInfo;
 pub(crate) use declaring::{declare_queue, depth, is_not_found, is_refused};
 pub(crate) use job_queue::JobQueue;
+pub(crate) use stream_retention::StreamRetention;
 pub(crate) use wake_queue::WakeQueue;
 
 use lapin::{Channel, Connection};

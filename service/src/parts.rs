@@ -42,6 +42,8 @@ pub struct ServiceDependencies {
     pub reception: Arc<SubmissionAcceptor>,
     pub store: Store,
     pub log: Arc<dyn EventLog>,
+    /// The same log, if it is a cluster's stream.
+    pub stream: Option<cluster::stream_log::StreamLog>,
     pub boards: Arc<Boards>,
     pub hub: Arc<Hub>,
     pub problems: ProblemLibrary,

@@ -264,8 +264,8 @@ impl Place {
             println!("The server is still deleting, and continues by itself.");
         }
         println!(
-            "The text leaves the database's files by {:.10}. Backups keep it, and scoreboards keep \
-             their team's results.",
+            "The text leaves the database's files and a cluster's stream by {:.10}. Backups keep \
+             it, and scoreboards keep their team's results.",
             &*plain(&done.leaves_files_by)
         );
         Ok(())

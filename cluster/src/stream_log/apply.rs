@@ -100,6 +100,8 @@ async fn attached(
     let state = shared.load_summary()?;
     let stream = shared.topology.event_stream();
     shared.topology.declare_queue(connection, &stream).await?;
+    let retention = shared.topology.stream_retention(connection).await?;
+    *shared.retention.lock() = retention;
     let last = attach::last_offset(shared, connection).await?;
     let reader = attach::resume(shared, connection, &state, last).await?;
     tracing::info!(resumes = reader.is_some(), last, "attached to the stream");

@@ -19,7 +19,7 @@ use crate::publisher::Message;
 const RESEND_AFTER: Duration = Duration::from_millis(250);
 /// One of this many markers is stored as the replica's position, so that the stream's retention
 /// does not overtake that position.
-const STORED_EVERY: u64 = 64;
+pub(super) const STORED_EVERY: u64 = 64;
 
 impl Shared {
     /// Returns a new id, and a marker with that id.

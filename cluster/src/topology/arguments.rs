@@ -13,6 +13,7 @@ const JOB_LIMIT: i64 = 3;
 const QUARANTINE_LIMIT: i64 = 2;
 /// Redeliveries of a producer's message to gateways before it is dead-lettered.
 pub(crate) const INTAKE_LIMIT: i64 = 5;
+pub(super) const MAX_AGE: &str = "x-max-age";
 pub(super) const MAX_BYTES: &str = "x-max-length-bytes";
 pub(super) const SEGMENT_BYTES: &str = "x-stream-max-segment-size-bytes";
 
@@ -70,10 +71,11 @@ impl Arguments {
 
     fn stream(bytes: u64) -> Self {
         let bytes = i64::try_from(bytes).unwrap_or(i64::MAX);
-        // Retention drops whole segments; the default of 500 MB would be too coarse.
+        // Retention drops whole segments; the default of 500 MB would be too coarse. The age
+        // lets erased text leave the stream as soon as it leaves the store.
         Self::default()
             .text("x-queue-type", "stream")
-            .text("x-max-age", "90D")
+            .text(MAX_AGE, "21D")
             .number(MAX_BYTES, bytes)
             .number(SEGMENT_BYTES, (bytes / 5).min(50_000_000))
     }
@@ -119,11 +121,7 @@ impl Topology {
                     .number("x-message-ttl", 1_209_600_000),
                 vec![bind(&dlx, "invalid")],
             ),
-            Queue::new(
-                self.event_stream(),
-                Arguments::stream(self.stream_bytes),
-                self.bindings_of_the_stream(),
-            ),
+            self.stream(),
             Queue::new(
                 self.journal_queue(),
                 Arguments::quorum(UNLIMITED_DELIVERIES),
@@ -161,6 +159,15 @@ impl Topology {
             }
         }
         queues
+    }
+
+    /// Returns the event stream as it is created.
+    pub(super) fn stream(&self) -> Queue {
+        Queue::new(
+            self.event_stream(),
+            Arguments::stream(self.stream_bytes),
+            self.bindings_of_the_stream(),
+        )
     }
 
     /// Returns the leader queue as members with a protocol number declare it. Any short length

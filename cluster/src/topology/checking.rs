@@ -8,7 +8,8 @@ use lapin::types::FieldTable;
 use uuid::Uuid;
 
 use super::Topology;
-use super::declaring::{declare_queue, exists, has_earlier_protocol, is_other_stream_size};
+use super::declaring::{declare_queue, exists, has_earlier_protocol};
+use super::stream_retention::is_other_retention;
 use crate::broker::{Broker, BrokerError, ConnectionPurpose};
 
 /// The result of checking the broker.
@@ -49,7 +50,7 @@ pub(super) async fn check(topology: &Topology, broker: &Broker) -> Result<Broker
             match declare_queue(&channel, queue).await {
                 // A user that may not declare cannot compare arguments either. A gateway does that.
                 Ok(()) | Err(BrokerError::Permission { .. }) => info.queues += 1,
-                Err(error) if is_other_stream_size(topology, &error) => info.queues += 1,
+                Err(error) if is_other_retention(topology, &error) => info.queues += 1,
                 Err(error) => return Err(error),
             }
         } else {

@@ -1,7 +1,5 @@
 //! Declares the topology on a broker and inspects existing queues.
 
-use std::sync::Once;
-
 use futures_util::future::join_all;
 use lapin::options::{ExchangeDeclareOptions, QueueBindOptions, QueueDeclareOptions};
 use lapin::types::FieldTable;
@@ -10,7 +8,8 @@ use parking_lot::Mutex;
 use uuid::Uuid;
 
 use super::Topology;
-use super::arguments::{Arguments, Binding, MAX_BYTES, Queue, SEGMENT_BYTES};
+use super::arguments::{Arguments, Binding, Queue};
+use super::stream_retention::is_other_retention;
 use crate::broker::{BrokerError, answer_to};
 use crate::protocol::{FIRST_PROTOCOL, PROTOCOL};
 
@@ -25,7 +24,7 @@ enum Declaration<'a> {
 }
 
 /// Opens a disposable channel, because a refused declaration closes its channel.
-async fn throw_away(connection: &Connection) -> Result<Channel, BrokerError> {
+pub(super) async fn throw_away(connection: &Connection) -> Result<Channel, BrokerError> {
     let failed = |source| BrokerError::Protocol {
         action: "open a channel".to_owned(),
         source: Box::new(source),
@@ -96,7 +95,7 @@ async fn declare_pending(
         };
         match declaration.make(&channel).await {
             Ok(()) => idle.lock().push(channel),
-            Err(error) if is_other_stream_size(topology, &error) => {}
+            Err(error) if is_other_retention(topology, &error) => {}
             Err(error) => {
                 *pending.lock() = Default::default();
                 return Err(error);
@@ -136,26 +135,6 @@ async fn declare_exchange(
     };
     let request = channel.exchange_declare(name.into(), kind, options, FieldTable::default());
     declared(name, request).await
-}
-
-/// Whether a declaration failed because the stream exists with another size. Such a stream is
-/// usable, so this only logs a warning, once.
-pub(super) fn is_other_stream_size(topology: &Topology, error: &BrokerError) -> bool {
-    static WARNED: Once = Once::new();
-    let BrokerError::Topology { queue, reason } = error else {
-        return false;
-    };
-    let is_size = *queue == topology.event_stream()
-        && (reason.contains(MAX_BYTES) || reason.contains(SEGMENT_BYTES));
-    if is_size {
-        WARNED.call_once(|| {
-            tracing::warn!(
-                reason,
-                "the stream was created with another amqp.stream_size, and keeps it"
-            )
-        });
-    }
-    is_size
 }
 
 /// Whether the leader queue exists with an earlier protocol number. False for a user that may not

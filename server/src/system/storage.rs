@@ -245,6 +245,7 @@ impl SubsystemBuilder<'_> {
             reception: Arc::clone(&reception),
             store: store.clone(),
             log: Arc::clone(log),
+            stream: gateway.map(|it| it.log.clone()),
             boards: Arc::clone(&storage.boards),
             hub: Arc::clone(&storage.hub),
             problems: self.problems.clone(),

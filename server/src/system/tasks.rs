@@ -430,6 +430,11 @@ impl System {
         tasks.spawn_actor("known-gateways", state, |(records, members, barrier)| {
             roster::record_live_gateways(records, members, barrier)
         });
+        let state = (gateway.log.clone(), storage.records.clone(), self.duty());
+        tasks.spawn_actor("stream-padding", state, |(log, records, duty)| async move {
+            let pad = || stream_log::pad_periodically(&log, &records);
+            duty.run("stream-padding", pad).await;
+        });
         let outbound = gateway.outbound(config, &storage.records);
         let state = (outbound.clone(), Arc::clone(self.service()));
         tasks.spawn_thread("answering", state, |(it, service)| async move {

@@ -6,6 +6,7 @@ use actors::contests::Registry;
 use actors::problems::ProblemLibrary;
 use actors::scoreboard::Boards;
 use cluster::gateway::Members;
+use cluster::stream_log::StreamLog;
 use store::Store;
 use store::records::Records;
 
@@ -18,6 +19,7 @@ pub(crate) struct UserParts {
     pub(super) registry: Arc<Registry>,
     pub(super) records: Records,
     pub(super) members: Option<Arc<Members>>,
+    pub(super) stream: Option<StreamLog>,
 }
 
 impl UserParts {
@@ -29,6 +31,7 @@ impl UserParts {
             registry: Arc::clone(&parts.contests),
             records: parts.records.clone(),
             members: parts.availability.members.clone(),
+            stream: parts.stream.clone(),
         }
     }
 }

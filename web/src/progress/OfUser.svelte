@@ -68,8 +68,8 @@
 {#if erased}<p class="note good" role="status">
     {describe(erased)}
     {erased.finished ? "" : "The server is still deleting."}
-    The text leaves the database’s files by {moment(erased.leavesFilesBy)}. Backups keep it, and scoreboards keep their
-    team’s results.
+    The text leaves the database’s files and a cluster’s stream by {moment(erased.leavesFilesBy)}. Backups keep it, and
+    scoreboards keep their team’s results.
   </p>{/if}
 {#if progress.value}
   <section class="card stack">

@@ -49,7 +49,7 @@ fn arguments(topology: &Topology) -> Vec<(String, Vec<String>)> {
     };
     let stream = vec![
         "stream\ttrue".to_owned(),
-        text("max-age", "90D"),
+        text("max-age", "21D"),
         other("max-length-bytes", "20000000000"),
         other("stream-max-segment-size-bytes", "50000000"),
     ];

@@ -4,6 +4,7 @@
 use std::ops::Range;
 use std::time::Duration;
 
+use cluster::stream_log::StreamLog;
 use judging::erasures::{ERASURES, Erasure};
 use judging::ids::{TenantId, Timestamp};
 use judging::records::{ACCOUNT, Aggregate, RETENTION, RecordType};
@@ -83,7 +84,8 @@ pub struct ErasureView {
     pub finished: bool,
     /// Whether the user was erased before.
     pub erased_before: bool,
-    /// The time by which the erased text has also left the unused space of the database's files.
+    /// The time by which the erased text has also left the unused space of the database's files,
+    /// and the stream of a cluster.
     pub leaves_files_by: String,
 }
 
@@ -183,7 +185,6 @@ impl Service {
         };
         retrying(|| self.follow_up_erasure(&key, extent)).await?;
         let finished = self.await_erasures(&keys).await?;
-        let deadline = Timestamp(self.now().0.saturating_add(ERASED_TEXT_DEADLINE_MS));
         Ok(ErasureView {
             tenant: tenant.clone(),
             user: user.to_owned(),
@@ -195,8 +196,17 @@ impl Service {
             scoreboards,
             finished,
             erased_before: stored.was_erased,
-            leaves_files_by: times::iso(deadline),
+            leaves_files_by: times::iso(self.erased_text_deadline()),
         })
+    }
+
+    /// Returns when text that is erased now has left the files of the store and of the stream.
+    fn erased_text_deadline(&self) -> Timestamp {
+        let stream = self.users.stream.as_ref();
+        let in_stream = stream.map_or(Duration::ZERO, StreamLog::retention_deadline);
+        let in_stream_ms = i64::try_from(in_stream.as_millis()).unwrap_or(i64::MAX);
+        let longest_ms = in_stream_ms.max(ERASED_TEXT_DEADLINE_MS);
+        Timestamp(self.now().0.saturating_add(longest_ms))
     }
 
     /// Makes the second commit of an erasure, unless that has happened. It covers what the account

@@ -11,6 +11,7 @@ mod contests;
 mod deletions;
 mod doctor;
 mod draining;
+mod erased_stream;
 mod erasure;
 mod evidence;
 mod fairness;
