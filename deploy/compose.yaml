@@ -2,7 +2,7 @@
 # From the repository root:
 #
 #   sudo install -d -m 700 -o "$(id -un)" data/secrets
-#   for name in cluster gateway; do openssl rand -hex 32 >"data/secrets/$name.secret"; done
+#   openssl rand -hex 32 >data/secrets/cluster.secret
 #   deploy/rabbitmq.d/users --make --passwords data/secrets --producer school --topology >data/secrets/definitions.json
 #   docker compose -f deploy/compose.yaml build
 #   docker compose -f deploy/compose.yaml up -d --scale judgehost-container=4
@@ -43,7 +43,7 @@ x-gateway: &gateway
   command: ["gateway"]
   # Time to report not ready, close sessions with their resume position and flush the replica.
   stop_grace_period: 30s
-  secrets: [gavel-gateway.password, cluster.secret, gateway.secret]
+  secrets: [gavel-gateway.password, cluster.secret]
   healthcheck:
     test: ["CMD", "curl", "-fsS", "http://127.0.0.1:8080/readyz"]
     interval: 5s
@@ -54,8 +54,6 @@ x-gateway-environment: &gateway-environment
   GAVEL_AMQP_URLS: amqp://gavel-gateway@rabbitmq:5672
   GAVEL_AMQP_PASSWORD_FILE: /run/secrets/gavel-gateway.password
   GAVEL_CLUSTER_SECRET_FILE: /run/secrets/cluster.secret
-  # Protects webhook secrets. Judgehosts must not have it.
-  GAVEL_CLUSTER_GATEWAY_SECRET_FILE: /run/secrets/gateway.secret
   GAVEL_CLUSTER_LISTEN: 0.0.0.0:8090
   # The address inside the container. The ports below are published on loopback only.
   GAVEL_HTTP_LISTEN: 0.0.0.0:8080
@@ -102,7 +100,7 @@ services:
     environment:
       <<: *gateway-environment
       GAVEL_CLUSTER_NAME: gateway-1
-      GAVEL_CLUSTER_ADVERTISE: http://gateway-1:8090
+      GAVEL_CLUSTER_ADVERTISE: https://gateway-1:8090
     ports: ["127.0.0.1:8080:8080", "127.0.0.1:8082:8082"]
     volumes: ["gateway-1:/var/lib/gavel"]
 
@@ -111,7 +109,7 @@ services:
     environment:
       <<: *gateway-environment
       GAVEL_CLUSTER_NAME: gateway-2
-      GAVEL_CLUSTER_ADVERTISE: http://gateway-2:8090
+      GAVEL_CLUSTER_ADVERTISE: https://gateway-2:8090
     ports: ["127.0.0.1:8081:8080", "127.0.0.1:8083:8082"]
     volumes: ["gateway-2:/var/lib/gavel"]
 
@@ -124,7 +122,7 @@ services:
       GAVEL_AMQP_URLS: amqp://gavel-judgehost@rabbitmq:5672
       GAVEL_AMQP_PASSWORD_FILE: /run/secrets/gavel-judgehost.password
       GAVEL_CLUSTER_SECRET_FILE: /run/secrets/cluster.secret
-      GAVEL_CLUSTER_GATEWAYS: http://gateway-1:8090,http://gateway-2:8090
+      GAVEL_CLUSTER_GATEWAYS: https://gateway-1:8090,https://gateway-2:8090
       GAVEL_LANGUAGES_ENVIRONMENTS: /var/lib/gavel-environments
       GAVEL_POOLS_CONTAINER_BACKEND: native
       GAVEL_POOLS_CONTAINER_MAX_CONCURRENT: "2"
@@ -173,5 +171,3 @@ secrets:
     file: ../data/secrets/gavel-judgehost.password
   cluster.secret:
     file: ../data/secrets/cluster.secret
-  gateway.secret:
-    file: ../data/secrets/gateway.secret

@@ -1,10 +1,10 @@
 //! The internal listener on which gateways serve judgehosts and each other: problem packages and
 //! artifacts by hash, and the snapshot that initialises a new gateway.
 //!
-//! **Invariants**: a request without the cluster secret is rejected without revealing whether the
-//! resource exists. Only gateways may fetch snapshots, which contain all tenants' submissions.
-//! Memory use does not grow with the response size. Only the one thread that exports a snapshot
-//! blocks on a slow reader.
+//! **Invariants**: every connection uses TLS. A request without the cluster secret is rejected
+//! without revealing whether the resource exists. Only gateways may fetch snapshots, which contain
+//! all tenants' submissions. Memory use does not grow with the response size. Only the one thread
+//! that exports a snapshot blocks on a slow reader.
 
 mod auth;
 mod builds;
@@ -100,7 +100,7 @@ pub(crate) fn start(
     listener: TcpListener,
     state: web::Data<ClusterState>,
     max_connections: usize,
-    tls: Option<rustls::ServerConfig>,
+    tls: rustls::ServerConfig,
 ) -> io::Result<RunningServer> {
     let address = listener.local_addr()?;
     let server = HttpServer::new(move || {
@@ -114,13 +114,9 @@ pub(crate) fn start(
     .keep_alive(KEEP_ALIVE)
     .shutdown_timeout(3)
     .disable_signals()
-    .on_connect(|io, connection| connections::watch(io, connection, CONNECTION_TIMEOUTS));
-    let server = match tls {
-        Some(tls) => server
-            .tls_handshake_timeout(CONNECTION_TIMEOUTS.request)
-            .listen_rustls_0_23(listener, tls)?,
-        None => server.listen(listener)?,
-    };
+    .on_connect(|io, connection| connections::watch(io, connection, CONNECTION_TIMEOUTS))
+    .tls_handshake_timeout(CONNECTION_TIMEOUTS.request)
+    .listen_rustls_0_23(listener, tls)?;
     Ok(RunningServer::spawn(address, server.run(), "cluster"))
 }
 
@@ -133,7 +129,6 @@ pub(crate) fn configure(app: &mut web::ServiceConfig, state: web::Data<ClusterSt
         .app_data(state)
         .wrap(from_fn(authorize))
         .route("/auth/member", web::get().to(auth::member))
-        .route("/auth/gateway", web::get().to(auth::gateway))
         .route("/problems", web::get().to(problems))
         .route("/replica", web::get().to(replica))
         .route(

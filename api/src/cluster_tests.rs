@@ -7,7 +7,9 @@ use std::path::Path;
 use actix_web::http::StatusCode;
 use actix_web::test::{TestRequest, call_service, init_service, read_body_json};
 use actors::problems::{StagedPackage, VersionState};
-use cluster::transfer::{TransferClient, TransferConfig, TransferError};
+use cluster::transfer::{
+    ListenerCertificate, TransferClient, TransferConfig, TransferError, TrustedListeners,
+};
 use judging::events::Event;
 use judging::ids::{SubmissionId, Timestamp};
 use judging::packages::{self, MeasuredLimits};
@@ -17,19 +19,17 @@ use store::StoreConfig;
 use store::event_log::EventLog;
 use supervision::clock::SystemClock;
 use supervision::{Faults, Supervision};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::watch;
 
 use super::*;
 
 const SECRET: &str = "a-secret-of-many-letters";
 
-fn listener() -> TcpListener {
-    TcpListener::bind("127.0.0.1:0").unwrap()
-}
-
 struct Fixture {
     dir: tempfile::TempDir,
     state: web::Data<ClusterState>,
+    certificate: ListenerCertificate,
 }
 
 impl Fixture {
@@ -47,9 +47,16 @@ impl Fixture {
         let mut state = ClusterState::new(secret, problems, store);
         state.members = Some(Members::new(SystemClock::shared(), Vec::new()));
         Self {
+            certificate: ListenerCertificate::open(dir.path()).unwrap(),
             dir,
             state: web::Data::new(state),
         }
+    }
+
+    fn listen(&self) -> RunningServer {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let tls = self.certificate.server_config();
+        start(listener, self.state.clone(), 1024, tls).unwrap()
     }
 
     fn gateway_token(&self) -> String {
@@ -82,6 +89,9 @@ impl Fixture {
     fn transfer(&self, address: SocketAddr, secret: Secret) -> TransferClient {
         let gateways = watch::channel(vec![format!("http://{address}")]).1;
         let cache = self.dir.path().join("cache");
+        let listeners = TrustedListeners::default();
+        listeners.set("g1", vec![self.certificate.fingerprint().to_owned()]);
+        let secret = secret.trusting(listeners);
         TransferClient::new(TransferConfig::new(gateways, secret, cache)).unwrap()
     }
 
@@ -157,37 +167,36 @@ async fn requests_without_the_cluster_secret_are_refused() {
 #[actix_web::test]
 async fn judgehost_secret_cannot_download_a_snapshot() {
     let fixture = Fixture::new();
-    let server = start(listener(), fixture.state.clone(), 1024, None).unwrap();
+    let server = fixture.listen();
     let to = fixture.dir.path().join("fetched");
     let judgehost = fixture.transfer(server.address, secret(SECRET));
     let announced = fixture.state.members.as_ref().unwrap().own_token_hash();
-    for token in [String::new(), SECRET.to_owned(), announced] {
-        let urls = vec![format!("http://{}", server.address)];
-        let refused = judgehost.download_snapshot(urls, token, &to).await;
+    let urls = vec![format!("http://{}", server.address)];
+    let tokens = [String::new(), SECRET.to_owned(), announced];
+    let attempts = tokens.map(|token| judgehost.download_snapshot(urls.clone(), token, &to));
+    for refused in futures_util::future::join_all(attempts).await {
         let refused = refused.unwrap_err().to_string();
         assert!(refused.contains("only a gateway"), "{refused}");
-        assert!(!to.exists());
     }
+    assert!(!to.exists());
     server.stop().await;
 }
 
 #[actix_web::test]
-async fn snapshot_also_needs_the_gateway_secret_if_there_is_one() {
+async fn listener_answers_no_request_in_plain_text() {
     let fixture = Fixture::new();
-    let own = secret(SECRET).with_gateway_secret(&secret("what-only-gateways-know"));
-    let problems = fixture.state.problems.clone();
-    let store = fixture.state.store.clone();
-    let mut state = ClusterState::new(own.clone(), problems, store);
-    state.members.clone_from(&fixture.state.members);
-    let server = start(listener(), web::Data::new(state), 1024, None).unwrap();
-    let to = fixture.dir.path().join("fetched");
-    for (secret, expected) in [(secret(SECRET), false), (own, true)] {
-        let urls = vec![format!("http://{}", server.address)];
-        let transfer = fixture.transfer(server.address, secret);
-        let fetched = transfer.download_snapshot(urls, fixture.gateway_token(), &to);
-        assert_eq!(fetched.await.is_ok(), expected);
-    }
-    assert!(std::fs::read(&to).unwrap().starts_with(b"gavel-snapshot-2"));
+    let server = fixture.listen();
+    let mut socket = tokio::net::TcpStream::connect(server.address)
+        .await
+        .unwrap();
+    let request = format!(
+        "GET /cluster/v1/problems HTTP/1.1\r\nhost: g1\r\nauthorization: Bearer {SECRET}\r\n\r\n"
+    );
+    socket.write_all(request.as_bytes()).await.unwrap();
+    let mut answer = Vec::new();
+    // The listener may also reset the connection.
+    let _ = socket.read_to_end(&mut answer).await;
+    assert!(!answer.starts_with(b"HTTP"), "{answer:?}");
     server.stop().await;
 }
 
@@ -198,7 +207,7 @@ async fn members_can_fetch_packages_artifacts_and_snapshots() {
     let accepted = Event::SubmissionAccepted(Box::new(submission(source.clone())));
     let log = fixture.state.store.event_log();
     log.append(vec![accepted]).await.unwrap();
-    let server = start(listener(), fixture.state.clone(), 1024, None).unwrap();
+    let server = fixture.listen();
     let signpost = fixture.state.problems.get(&"signpost".into()).unwrap();
     let hello = fixture.state.problems.get(&"hello".into()).unwrap();
     let limits = fixture.state.problems.measured_limits();
@@ -226,6 +235,7 @@ async fn members_can_fetch_packages_artifacts_and_snapshots() {
         .await
         .unwrap();
     let snapshot = std::fs::read(&to).unwrap();
+    assert!(snapshot.starts_with(b"gavel-snapshot-2"));
     assert!(snapshot.windows(source.len()).any(|it| it == source));
     let other = ContentHash::of(b"another");
     let nowhere = transfer.package(&signpost.id, other).await.unwrap_err();
@@ -285,15 +295,9 @@ async fn member_can_list_problems_and_gets_error_codes_for_bad_requests() {
 }
 
 #[actix_web::test]
-async fn package_copy_request_needs_the_gateway_secret() {
+async fn judgehost_secret_cannot_ask_for_a_copy() {
     let fixture = Fixture::new();
-    let both = secret(SECRET).with_gateway_secret(&secret("a-secret-only-for-gateways"));
-    let state = ClusterState::new(
-        both,
-        fixture.state.problems.clone(),
-        fixture.state.store.clone(),
-    );
-    let app = App::new().configure(|app| configure(app, web::Data::new(state)));
+    let app = App::new().configure(|app| configure(app, fixture.state.clone()));
     let request = TestRequest::put()
         .uri(&format!(
             "{}/copies/{}?problem=sum",
@@ -302,9 +306,9 @@ async fn package_copy_request_needs_the_gateway_secret() {
         ))
         .insert_header(("authorization", format!("Bearer {SECRET}")));
     let response = call_service(&init_service(app).await, request.to_request()).await;
-    assert_eq!(response.status(), StatusCode::UNAUTHORIZED);
+    assert_eq!(response.status(), StatusCode::FORBIDDEN);
     let body: Value = read_body_json(response).await;
-    assert!(body.to_string().contains("gateway secret"), "{body}");
+    assert!(body.to_string().contains("only a gateway"), "{body}");
 }
 
 #[actix_web::test]

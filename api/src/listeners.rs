@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use ::cluster::transfer::wire;
 use actix_web::web;
 use anyhow::Context;
 use metrics_exporter_prometheus::PrometheusHandle;
@@ -13,8 +14,8 @@ use super::address::BoundAddress;
 use super::server::{self, RunningServer};
 use super::{admin_socket, cluster, host_health, metrics, tls};
 use crate::compat::CompatApi;
+use gavel_config::layers::{ConfigError, ConfigErrors};
 use gavel_config::model::Config;
-use gavel_server::amqp;
 use gavel_server::service_manager::{self, NotifyState};
 use gavel_server::system::{Role, System};
 
@@ -26,7 +27,6 @@ pub struct BoundAddresses {
     health: Option<BoundAddress>,
     foreign: Vec<(CompatApi, BoundAddress)>,
     tls: Option<ServerConfig>,
-    cluster_tls: Option<ServerConfig>,
 }
 
 /// The running servers.
@@ -49,19 +49,15 @@ impl BoundAddresses {
         };
         let is_gateway = role.has_store() && config.amqp.is_on();
         if is_gateway {
+            check_uploads_are_served(config, role)?;
             check_advertised(config)?;
         }
-        let cluster_tls = Some(&config.cluster.tls).filter(|tls| is_gateway && tls.is_on());
         let foreign = CompatApi::ports(config)
             .filter(|_| role.has_store())
             .map(|(api, address, key)| anyhow::Ok((api, BoundAddress::bind(address, key)?)));
         Ok(Self {
             foreign: foreign.collect::<Result<_, _>>()?,
             tls: tls.map(tls::open).transpose().context("http.tls")?,
-            cluster_tls: cluster_tls
-                .map(tls::open)
-                .transpose()
-                .context("cluster.tls")?,
             api: bind(role.has_store(), Some(config.http.listen), "--listen")?,
             apps: bind(role.has_store(), Some(config.apps.listen), "apps.listen")?,
             packages: bind(is_gateway, config.cluster.listen, "cluster.listen")?,
@@ -78,7 +74,7 @@ impl BoundAddresses {
         counters: &PrometheusHandle,
     ) -> anyhow::Result<Listeners> {
         metrics::keep_up(counters.clone());
-        let packages = serve_packages(config, system, self.packages, self.cluster_tls)?;
+        let packages = serve_packages(config, system, self.packages)?;
         if self.api.is_some() {
             check_exposure(config, system).await?;
             if system.connections.api < config.http.max_connections {
@@ -132,25 +128,35 @@ impl Listeners {
     }
 }
 
+/// Refuses a gateway that neither judges its uploads nor lets a judgehost fetch them.
+fn check_uploads_are_served(config: &Config, role: Role) -> Result<(), ConfigErrors> {
+    let judges = role == Role::Serve && config.pools.judging;
+    if judges || config.cluster.listen.is_some() {
+        return Ok(());
+    }
+    let problem = "must be set on a gateway, together with cluster.secret_file: judgehosts fetch \
+                   problems and large files from this address";
+    Err(ConfigErrors(vec![ConfigError {
+        key: "cluster.listen".to_owned(),
+        source: "default; set it in gavel.toml or with GAVEL_CLUSTER_LISTEN".to_owned(),
+        problem: problem.to_owned(),
+    }]))
+}
+
 /// Refuses to announce a wildcard address, at which every member would reach its own machine.
 fn check_advertised(config: &Config) -> anyhow::Result<()> {
     let settings = &config.cluster;
     let Some(listen) = settings.listen.filter(|_| settings.advertise.is_empty()) else {
         return Ok(());
     };
-    let scheme = if settings.tls.is_on() {
-        "https"
-    } else {
-        "http"
-    };
     let advice = match listen.port() {
         0 => "set cluster.listen to an address of this machine".to_owned(),
         port => format!(
-            "set cluster.advertise to {scheme}://HOST:{port}, with a name or address of this machine"
+            "set cluster.advertise to https://HOST:{port}, with a name or address of this machine"
         ),
     };
     anyhow::ensure!(
-        !::cluster::transfer::wire::is_wildcard(listen.ip()),
+        !wire::is_wildcard(listen.ip()),
         "cluster.listen: other members cannot connect to the wildcard address {listen}; {advice}"
     );
     Ok(())
@@ -222,12 +228,12 @@ fn serve_packages(
     config: &Config,
     system: &web::Data<System>,
     bound: Option<BoundAddress>,
-    tls: Option<ServerConfig>,
 ) -> anyhow::Result<Option<RunningServer>> {
     let (Some(gateway), Some(bound)) = (system.gateway(), bound) else {
         return Ok(None);
     };
-    let secret = amqp::load_cluster_secret(config)?.context("cluster.secret_file is not set")?;
+    let secret = gateway.link.secret.clone();
+    let secret = secret.context("cluster.secret_file is not set")?;
     let store = system.store().context("there is no store")?.clone();
     let mut state = cluster::ClusterState::new(secret, system.problems.clone(), store);
     state.name = gateway.link.name.parse().ok();
@@ -240,18 +246,17 @@ fn serve_packages(
     state.members = Some(Arc::clone(members));
     state.log = Some(gateway.log.clone());
     state.directory = Some(Arc::clone(system.service().workspaces().directory()));
-    let scheme = if tls.is_some() { "https" } else { "http" };
     let running = cluster::start(
         bound.listen()?,
         web::Data::new(state),
         system.connections.members,
-        tls,
+        gateway.certificate.server_config(),
     )?;
     let advertise = &config.cluster.advertise;
     let url = if advertise.is_empty() {
-        format!("{scheme}://{}", running.address)
+        format!("https://{}", running.address)
     } else {
-        advertise.clone()
+        wire::with_tls(advertise)
     };
     tracing::info!(url, "packages are served to judgehosts");
     gateway.announce_package_url(url);

@@ -72,6 +72,7 @@ use crate::v1::{contests, problems, runs, statistics, submissions, webhooks, wor
         webhooks::list,
         webhooks::add,
         webhooks::secret,
+        webhooks::renew_secret,
         webhooks::callbacks,
         webhooks::dead_letters,
         webhooks::resend,

@@ -69,6 +69,7 @@ fn of_judging(all: &mut Routes) {
     all.add("GET /api/v1/webhooks", webhooks::list);
     all.add("POST /api/v1/webhooks", webhooks::add);
     all.add("GET /api/v1/webhooks/secret", webhooks::secret);
+    all.add("POST /api/v1/webhooks/secret/renew", webhooks::renew_secret);
     all.add("GET /api/v1/webhooks/callbacks", webhooks::callbacks);
     all.add("GET /api/v1/webhooks/dead-letters", webhooks::dead_letters);
     all.add(

@@ -24,7 +24,7 @@ mod stored;
 
 pub(crate) use chunks::{Chunks, ChunksError};
 pub use config::{BrokerConfig, NodeUrl, Secret};
-pub use connecting::{ConnectionPurpose, read_certificates};
+pub use connecting::ConnectionPurpose;
 pub(crate) use consuming::start_consumer;
 pub use error::BrokerError;
 pub use state::BrokerState;

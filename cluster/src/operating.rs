@@ -17,6 +17,6 @@ mod status;
 pub use clocks::{ClockOffsetSamples, GatewayClock};
 pub use faults::{Fault, FaultKind};
 pub use pauses::AnnouncedPause;
-pub use secrets::{SecretCheck, SecretKind};
+pub use secrets::{SecretCheck, WRONG_SECRET_ADVICE};
 pub use self_check::SelfCheck;
 pub use status::{MemberStatus, SelfCheckResults};

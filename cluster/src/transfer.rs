@@ -2,15 +2,18 @@
 //! packages and artifacts by content hash, and the snapshot that initialises a gateway.
 //!
 //! **Invariants**: packages, artifacts and snapshots are verified against their hash before use.
-//! Every route requires the cluster secret. A cached package is either complete or absent, and is
-//! kept while it is pinned.
+//! Every route requires the cluster secret, which is sent only over TLS and only to a listener that
+//! a gateway has announced. A cached package is either complete or absent, and is kept while it is
+//! pinned.
 
 mod assembly;
 mod bucket;
 pub mod builds;
 mod cache;
+mod certificate;
 mod client;
 mod config;
+mod connector;
 mod download;
 mod entry;
 mod error;
@@ -20,10 +23,12 @@ mod manifest;
 mod pack;
 mod secret;
 mod status;
+mod trust;
 mod unpack;
 pub mod wire;
 
 pub use bucket::PackageBucket;
+pub use certificate::{CertificateError, ListenerCertificate};
 pub use client::TransferClient;
 pub use config::TransferConfig;
 pub use entry::PinnedPackage;
@@ -32,3 +37,4 @@ pub use manifest::{FileStream, ManifestStream};
 pub use pack::PackageTar;
 pub use secret::{Secret, SecretError};
 pub use status::StatusClient;
+pub use trust::TrustedListeners;

@@ -6,7 +6,6 @@ use std::path::PathBuf;
 use judging::submissions::Priority;
 use serde::{Deserialize, Serialize, Serializer};
 
-use super::access::Tls;
 use super::check::Found;
 use super::model::one_or_many;
 use super::units::{Size, TimeSpan, parse_address};
@@ -63,8 +62,9 @@ impl Default for Amqp {
 pub struct Cluster {
     /// Name of this process, unique within its role. Empty: the hostname.
     pub name: String,
-    /// Gateways: address that serves packages to judgehosts and other gateways. Port 0 picks a free
-    /// port. Requires `cluster.secret_file`.
+    /// Gateways: address that serves packages to judgehosts and other gateways, over TLS. Port 0
+    /// picks a free port. Requires `cluster.secret_file`. Only a `gavel serve` that is the sole
+    /// gateway can do without it.
     #[serde(deserialize_with = "address", serialize_with = "address_or_nothing")]
     pub listen: Option<SocketAddr>,
     /// Gateways: URL at which other members reach that address. Empty: derived from
@@ -72,19 +72,11 @@ pub struct Cluster {
     pub advertise: String,
     /// File containing the secret shared by gateways and judgehosts, at least 16 characters.
     pub secret_file: PathBuf,
-    /// Gateways: file containing a second secret, unknown to judgehosts, from which the keys of
-    /// webhooks derive. Empty: use the shared secret.
-    pub gateway_secret_file: PathBuf,
-    /// Gateways: file containing the next or the previous shared secret during a rotation. It is
+    /// Gateways: file containing the next or the previous secret during a rotation. It is
     /// accepted, but never sent.
     pub accepted_secret_file: PathBuf,
-    /// Gateways: the same for a rotation of `cluster.gateway_secret_file`.
-    pub accepted_gateway_secret_file: PathBuf,
-    /// Gateways: derive each tenant's default webhook secret from the current secret from now on.
-    /// Set it when you replace a secret that has leaked.
-    pub renew_webhook_secrets: bool,
-    /// Judgehosts: gateway URLs (`http://host:port` or `https://`) to use in addition to those that
-    /// are announced.
+    /// Judgehosts: gateway URLs (`https://host:port`) to use in addition to those that are
+    /// announced.
     #[serde(deserialize_with = "one_or_many")]
     pub gateways: Vec<String>,
     /// Disk space for packages in transit and packages fetched by judgehosts.
@@ -98,11 +90,6 @@ pub struct Cluster {
     /// Gateways: stay ready and serve reads without the broker, even if another gateway may be
     /// ahead. Revoked keys and old scoreboards then remain in use until the broker is back.
     pub stale_reads: bool,
-    /// PEM file with the certificate authorities of the gateways. Required for `https://` URLs of
-    /// gateways. No other authority is trusted.
-    pub ca_file: PathBuf,
-    /// Gateways: TLS for `cluster.listen`.
-    pub tls: Tls,
 }
 
 impl Default for Cluster {
@@ -112,17 +99,12 @@ impl Default for Cluster {
             listen: None,
             advertise: String::new(),
             secret_file: PathBuf::new(),
-            gateway_secret_file: PathBuf::new(),
             accepted_secret_file: PathBuf::new(),
-            accepted_gateway_secret_file: PathBuf::new(),
-            renew_webhook_secrets: false,
             gateways: Vec::new(),
             package_cache: Size(20 << 30),
             health: None,
             accept_missing_history: false,
             stale_reads: false,
-            ca_file: PathBuf::new(),
-            tls: Tls::default(),
         }
     }
 }
@@ -211,23 +193,11 @@ pub(super) fn problems(amqp: &Amqp, cluster: &Cluster, found: &mut Found) {
         "must be set when cluster.listen is set: without a secret, anyone who can connect could read the problems",
     );
     let is_named = |file: &PathBuf| !file.as_os_str().is_empty();
-    for (file, key) in [
-        (&cluster.gateway_secret_file, "cluster.gateway_secret_file"),
-        (
-            &cluster.accepted_secret_file,
-            "cluster.accepted_secret_file",
-        ),
-        (
-            &cluster.accepted_gateway_secret_file,
-            "cluster.accepted_gateway_secret_file",
-        ),
-    ] {
-        found.must(
-            !is_named(file) || is_named(&cluster.secret_file),
-            key,
-            "requires cluster.secret_file, the secret shared with judgehosts",
-        );
-    }
+    found.must(
+        !is_named(&cluster.accepted_secret_file) || is_named(&cluster.secret_file),
+        "cluster.accepted_secret_file",
+        "requires cluster.secret_file, the secret shared with judgehosts",
+    );
     check_urls(cluster, found);
 }
 
@@ -235,41 +205,23 @@ fn check_urls(cluster: &Cluster, found: &mut Found) {
     let Cluster {
         advertise,
         gateways,
-        tls,
         ..
     } = cluster;
     let is_url = ::cluster::transfer::wire::is_url;
     found.must(
         gateways.iter().all(|it| is_url(it)),
         "cluster.gateways",
-        "expected URLs like http://gateway:8081 or https://gateway:8081",
+        "expected URLs like https://gateway:8081",
     );
     found.must(
         advertise.is_empty() || is_url(advertise),
         "cluster.advertise",
-        "expected a URL like http://gateway:8081 or https://gateway:8081",
+        "expected a URL like https://gateway:8081",
     );
     found.must(
         !::cluster::transfer::wire::has_wildcard_host(advertise),
         "cluster.advertise",
         "must have a name or address at which other members reach this machine, not a wildcard address",
-    );
-    found.must(
-        !tls.is_on() || !advertise.starts_with("http://"),
-        "cluster.advertise",
-        "must begin with https:// when cluster.tls.certificate is set",
-    );
-    found.must(
-        tls.is_on() != tls.key.as_os_str().is_empty(),
-        "cluster.tls.key",
-        "must be set together with cluster.tls.certificate",
-    );
-    let mut urls = gateways.iter().chain([advertise]);
-    let uses_tls = tls.is_on() || urls.any(|it| it.starts_with("https://"));
-    found.must(
-        !uses_tls || !cluster.ca_file.as_os_str().is_empty(),
-        "cluster.ca_file",
-        "must be set when gateways use TLS",
     );
 }
 
@@ -329,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn https_gateway_urls_need_a_ca_file() {
+    fn gateway_urls_need_a_scheme_and_a_host() {
         let check = |url: &str, expected: &[&str]| {
             let cluster = Cluster {
                 advertise: url.to_owned(),
@@ -342,7 +294,7 @@ mod tests {
             assert_eq!(keys, expected, "{url}");
         };
         check("http://gateway:8081", &[]);
-        check("https://gateway:8081", &["cluster.ca_file"]);
+        check("https://gateway:8081", &[]);
         for host in ["0.0.0.0:8081", "[::]:8081/", "[::ffff:0.0.0.0]"] {
             check(&format!("http://{host}"), &["cluster.advertise"]);
         }

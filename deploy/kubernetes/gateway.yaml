@@ -49,10 +49,8 @@ spec:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: GAVEL_CLUSTER_NAME, value: $(POD_NAME)}
             - {name: GAVEL_CLUSTER_LISTEN, value: "0.0.0.0:8090"}
-            - {name: GAVEL_CLUSTER_ADVERTISE, value: "http://$(POD_NAME).gateway-peers:8090"}
+            - {name: GAVEL_CLUSTER_ADVERTISE, value: "https://$(POD_NAME).gateway-peers:8090"}
             - {name: GAVEL_CLUSTER_SECRET_FILE, value: /run/secrets/gavel/cluster-secret}
-            # Protects webhook secrets. Judgehosts must not have it.
-            - {name: GAVEL_CLUSTER_GATEWAY_SECRET_FILE, value: /run/secrets/gavel/gateway-secret}
             # A gateway listens only once the first account exists (see README.md).
             - {name: GAVEL_HTTP_LISTEN, value: "0.0.0.0:8080"}
             - {name: GAVEL_HTTP_PUBLIC_URL, valueFrom: {configMapKeyRef: {name: gavel-site, key: public-url}}}
@@ -115,7 +113,6 @@ spec:
             sources:
               - secret: {name: gavel-gateway, items: [{key: amqp-password, path: amqp-password}]}
               - secret: {name: gavel-cluster, items: [{key: secret, path: cluster-secret}]}
-              - secret: {name: gavel-gateway-secret, items: [{key: secret, path: gateway-secret}]}
               - configMap: {name: gavel-broker, items: [{key: ca.pem, path: ca.pem}]}
   volumeClaimTemplates:
     - metadata: {name: data}

@@ -32,7 +32,7 @@ spec:
           env:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: GAVEL_CLUSTER_SECRET_FILE, value: /run/secrets/gavel/cluster-secret}
-            - {name: GAVEL_CLUSTER_GATEWAYS, value: "http://gateway-0.gateway-peers:8090,http://gateway-1.gateway-peers:8090"}
+            - {name: GAVEL_CLUSTER_GATEWAYS, value: "https://gateway-0.gateway-peers:8090,https://gateway-1.gateway-peers:8090"}
             - {name: GAVEL_CLUSTER_HEALTH, value: "0.0.0.0:8091"}
             - {name: GAVEL_SHUTDOWN_DRAIN, value: 120s}
             - {name: GAVEL_AMQP_PASSWORD_FILE, value: /run/secrets/gavel/amqp-password}

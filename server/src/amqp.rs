@@ -9,7 +9,8 @@ mod local_content;
 pub use gateway::Gateway;
 pub(crate) use gateway::watch_broker;
 pub use link::ClusterLink;
-pub use link::{broker_config, load_cluster_secret};
+pub use link::broker_config;
+pub(crate) use link::load_cluster_secret;
 pub use local_content::LocalContentStore;
 
 pub(crate) use announcing::{

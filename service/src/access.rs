@@ -96,7 +96,7 @@ pub struct Access {
     /// share.
     addresses: Option<AddressLimiter>,
     issuers: Issuers,
-    /// Has the keys of this server, from which that of watch tokens derives.
+    /// Has the key of a single server, from which that of watch tokens derives.
     server_keys: Option<Arc<WebhookSettings>>,
     session_lifetime: Duration,
     quotas: bool,

@@ -78,6 +78,7 @@ impl Service {
             }
             Migration::UploadVisibilities => self.decide_visibility_of_uploads().await,
             Migration::DecisionHistory => self.record_decision_history().await,
+            Migration::WebhookSecrets => self.webhooks().store_derived_secrets().await.map(drop),
             Migration::ErasedText => {
                 let store = self.migrations.records.store();
                 Ok(store.note_text_of_stored_erasures().await?)

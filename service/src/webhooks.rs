@@ -1,9 +1,10 @@
 //! Validates and stores webhooks, which belong to a tenant or to a single request.
 //!
-//! **Invariants**: secrets are stored encrypted, and neither secrets nor URLs are logged. Nothing
-//! here is on the judging path.
+//! **Invariants**: secrets are stored encrypted with a key that no judgehost can derive, and
+//! neither secrets nor URLs are logged. Nothing here is on the judging path.
 
 pub mod dead_letters;
+mod default_secrets;
 mod delivering;
 mod disabling;
 mod endpoints;
@@ -11,6 +12,7 @@ mod following;
 mod guard;
 mod health;
 mod keyring;
+mod old_keys;
 mod pending;
 mod records;
 mod sealing;
@@ -33,13 +35,13 @@ use store::event_log::EventLog;
 use store::records::{Records, SortedKeys, without_hook};
 use utoipa::ToSchema;
 
+pub use self::default_secrets::WebhookSecret;
 use self::guard::Guard;
 pub use self::health::CallbackView;
 use self::health::{HealthView, TenantHealth};
-use self::keyring::StateAtStart;
 pub use self::pending::PendingEvents;
 use self::records::{IN_USE_SINCE, TENANT_WEBHOOKS, WEBHOOK_DISABLED_AT, webhooks_of};
-use self::sealing::ConfiguredKeys;
+use self::sealing::LocalKeys;
 pub use self::sealing::SealingKeySource;
 pub(crate) use self::sealing::{CLUSTER_KEYS_FILE, KEY_FILE, Key as SealingKey};
 use super::access::{Access, Secret, random_bytes};
@@ -63,7 +65,6 @@ pub struct Webhooks {
     records: Records,
     settings: Arc<WebhookSettings>,
     dead_letter_ids: SortedKeys<u64>,
-    at_start: StateAtStart,
     pending: Arc<PendingEvents>,
 }
 
@@ -72,9 +73,7 @@ pub struct WebhookSettings {
     config: runs::Webhooks,
     public_url: String,
     guard: Guard,
-    keys: ConfiguredKeys,
-    /// The setting `cluster.renew_webhook_secrets`.
-    renews_secrets: bool,
+    keys: LocalKeys,
     agent: OnceLock<ureq::Agent>,
     /// Builds the body of a Judge0 callback.
     callback: fn(&RunState) -> Value,
@@ -86,17 +85,16 @@ impl WebhookSettings {
             config: config.webhooks.clone(),
             public_url: config.http.public_url.trim_end_matches('/').to_owned(),
             guard: Guard::new(&config.webhooks.allow),
-            keys: ConfiguredKeys::new(key),
-            renews_secrets: config.cluster.renew_webhook_secrets,
+            keys: LocalKeys::new(key),
             agent: OnceLock::new(),
             callback,
         }
     }
 
-    /// Returns the keys for short-lived signatures, with the current one first. A cluster without
-    /// a secret has none.
-    pub(crate) fn keys_in_use(&self) -> Result<Vec<SealingKey>, Refusal> {
-        self.keys.in_use()
+    /// Returns the key of a single server. Gateways have no key in common outside their stores.
+    pub(crate) fn single_server_key(&self) -> Result<Option<SealingKey>, Refusal> {
+        let is_single = !self.keys.is_in_cluster;
+        is_single.then(|| self.keys.own_or_new()).transpose()
     }
 }
 
@@ -203,7 +201,6 @@ impl Webhooks {
             records: parts.records.clone(),
             settings: Arc::clone(&parts.webhooks),
             dead_letter_ids: SortedKeys::default(),
-            at_start: StateAtStart::read(&parts.records),
             pending: Arc::clone(&parts.pending_events),
         })
     }
@@ -293,13 +290,6 @@ impl Webhooks {
         .await
     }
 
-    /// Returns the tenant's default signing secret, which is used for per-request webhooks without
-    /// their own.
-    pub fn default_secret(&self, caller: &Caller) -> Result<Secret, Refusal> {
-        let tenant = managed_tenant(caller, Scope::Admin)?;
-        Ok(sealing::spelled(&self.keyring()?.of_tenant(tenant)))
-    }
-
     /// Validates a webhook URL as far as possible without a DNS lookup.
     pub fn check_url(&self, url: &str) -> Result<String, Refusal> {
         self.settings.guard.check(url).map_err(Refusal::invalid)
@@ -324,13 +314,17 @@ impl Webhooks {
     }
 
     /// Starts following the log for deliveries. The log is not followed until the first webhook
-    /// exists, so the feature costs nothing when unused.
+    /// exists, so the feature costs nothing when unused. Call it before a webhook is stored,
+    /// because it also shares the key that has sealed the webhook's secret.
     pub(super) async fn begin_delivering(&self) -> Result<(), Refusal> {
+        self.share_own_key().await?;
         let records = &self.records;
         let key = IN_USE_SINCE.key([]);
         if records.get(&key)?.is_some() {
             return Ok(());
         }
+        // A cluster with deliveries and without a shared key counts as one of an older version.
+        self.shared_sealing_key().await?;
         // The allocation keeps the future of every submission small.
         Box::pin(retrying(|| async {
             let mut tx = records.begin([Aggregate::new("deliveries", "")]).await?;
@@ -363,10 +357,10 @@ impl Webhooks {
                 "/fields"
             }));
         }
-        let keys = &self.settings.keys;
-        if !asked.is_callback {
-            keys.current()?;
-        }
+        let seal = |secret: Secret| {
+            let bytes = sealing::parsed(&secret)?;
+            Ok::<_, Refusal>(self.sealing_key()?.seal(&bytes))
+        };
         Ok(Webhook {
             url: self
                 .check_url(&asked.url)
@@ -382,7 +376,7 @@ impl Webhooks {
                 true => PayloadFormat::Staff,
                 false => PayloadFormat::Owner,
             },
-            sealed: asked.secret.map(|it| keys.seal(&it)).transpose()?,
+            sealed: asked.secret.map(seal).transpose()?,
         })
     }
 }

@@ -34,6 +34,14 @@ pub(crate) enum Args {
         #[command(flatten)]
         options: Options,
     },
+    /// Replaces a tenant's secret for per-request webhooks, and prints the new one
+    RenewWebhookSecret {
+        /// The tenant's name
+        #[arg(value_parser = NonEmptyStringValueParser::new())]
+        tenant: String,
+        #[command(flatten)]
+        options: Options,
+    },
 }
 
 /// The member to drain or resume.
@@ -74,6 +82,15 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
                 println!("{response}");
             } else {
                 println!("gateway {} is removed", plain(name));
+            }
+        }
+        Args::RenewWebhookSecret { tenant, options } => {
+            let path = format!("webhooks/secret/renew?tenant={}", escaped(tenant));
+            let response = options.ask("POST", &path)?;
+            if options.json {
+                println!("{response}");
+            } else {
+                println!("{}", plain(response["secret"].as_str().unwrap_or_default()));
             }
         }
     }

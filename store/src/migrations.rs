@@ -38,11 +38,13 @@ pub enum Migration {
     ErasedText,
     /// Records the overrides and ignores in contests, so that they outlast their submissions.
     DecisionHistory,
+    /// Stores the tenants' default webhook secrets, which derived from a key.
+    WebhookSecrets,
 }
 
 impl Migration {
     /// All steps, in the order in which they are taken.
-    pub const ALL: [Self; 9] = [
+    pub const ALL: [Self; 10] = [
         Self::SkippedMessages,
         Self::ProblemIdentities,
         Self::ReplyCursor,
@@ -52,6 +54,7 @@ impl Migration {
         Self::DerivedFullScores,
         Self::ErasedText,
         Self::DecisionHistory,
+        Self::WebhookSecrets,
     ];
 
     /// The row that says that this step and all earlier ones are complete.

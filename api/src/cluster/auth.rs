@@ -1,7 +1,7 @@
-//! The routes by which a member checks its secrets.
+//! Lets a member check its secret, and tells gateways from judgehosts.
 
-use actix_web::http::header::AUTHORIZATION;
-use actix_web::{HttpRequest, HttpResponse, web};
+use actix_web::{HttpRequest, HttpResponse};
+use cluster::transfer::wire;
 
 use super::ClusterState;
 use crate::error::{ApiError, Code};
@@ -11,17 +11,18 @@ pub(super) async fn member() -> HttpResponse {
     HttpResponse::NoContent().finish()
 }
 
-/// Succeeds for a request with the gateway secret.
-pub(super) async fn gateway(
-    state: web::Data<ClusterState>,
-    request: HttpRequest,
-) -> Result<HttpResponse, ApiError> {
-    let given = request.headers().get(AUTHORIZATION);
-    if !given.is_some_and(|given| state.secret.authenticates_gateway(given.as_bytes())) {
-        return Err(ApiError::new(
-            Code::Unauthorized,
-            "the gateway secret is wrong",
-        ));
+/// Refuses a request without the token of a gateway. `action` is what the request asks for.
+pub(super) async fn require_gateway(
+    state: &ClusterState,
+    request: &HttpRequest,
+    action: &str,
+) -> Result<(), ApiError> {
+    let token = request.headers().get(wire::GATEWAY_TOKEN_HEADER);
+    if let Some((members, token)) = state.members.as_ref().zip(token)
+        && members.await_gateway_token(token.as_bytes()).await
+    {
+        return Ok(());
     }
-    Ok(HttpResponse::NoContent().finish())
+    let message = format!("only a gateway that has announced itself on the broker may {action}");
+    Err(ApiError::new(Code::Forbidden, message))
 }

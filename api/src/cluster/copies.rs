@@ -1,12 +1,11 @@
 //! Holds a copy of a problem version for the gateway that is about to commit it.
 
-use actix_web::http::header;
 use actix_web::{HttpRequest, HttpResponse, web};
 use judging::ids::ProblemId;
 use serde::Deserialize;
 
-use super::{ClusterState, absent, parse};
-use crate::error::{ApiError, Code};
+use super::{ClusterState, absent, auth, parse};
+use crate::error::ApiError;
 
 #[derive(Deserialize)]
 pub(super) struct CopyQuery {
@@ -20,11 +19,7 @@ pub(super) async fn hold(
     hash: web::Path<String>,
     query: web::Query<CopyQuery>,
 ) -> Result<HttpResponse, ApiError> {
-    let given = request.headers().get(header::AUTHORIZATION);
-    if !given.is_some_and(|given| state.secret.authenticates_gateway(given.as_bytes())) {
-        let message = "storing a version requires the gateway secret";
-        return Err(ApiError::new(Code::Unauthorized, message));
-    }
+    auth::require_gateway(&state, &request, "store a version").await?;
     let key = (query.into_inner().problem, parse(&hash)?);
     let copies = state.copies.as_ref().ok_or_else(absent)?;
     let held = copies.fetch_and_hold_for_peer(&state.problems, &key).await;

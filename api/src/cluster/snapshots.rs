@@ -4,7 +4,6 @@ use std::io::{self, BufWriter, Write};
 use std::sync::Arc;
 use std::time::Duration;
 
-use actix_web::http::header;
 use actix_web::web::Bytes;
 use actix_web::{HttpRequest, HttpResponse, web};
 use actors::format_error_chain;
@@ -14,7 +13,7 @@ use futures_util::stream::poll_fn;
 use store::Store;
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 
-use super::ClusterState;
+use super::{ClusterState, auth};
 use crate::error::{ApiError, Code};
 
 const PIECE_BYTES: usize = 128 << 10;
@@ -28,17 +27,7 @@ pub(super) async fn send(
     state: web::Data<ClusterState>,
     request: HttpRequest,
 ) -> Result<HttpResponse, ApiError> {
-    let given = request.headers().get(header::AUTHORIZATION);
-    if !given.is_some_and(|given| state.secret.authenticates_gateway(given.as_bytes())) {
-        let message = "fetching a snapshot requires the gateway secret";
-        return Err(ApiError::new(Code::Unauthorized, message));
-    }
-    let token = request.headers().get(wire::GATEWAY_TOKEN_HEADER);
-    let known = state.members.as_ref().zip(token);
-    if !known.is_some_and(|(members, token)| members.is_gateway_token(token.as_bytes())) {
-        let message = "only a gateway that has announced itself on the broker may fetch a snapshot";
-        return Err(ApiError::new(Code::Forbidden, message));
-    }
+    auth::require_gateway(&state, &request, "fetch a snapshot").await?;
     let busy = |message| ApiError::new(Code::Busy, message).retry_after(RETRY_AFTER);
     if state.log.as_ref().is_some_and(StreamLog::lacks_history) {
         return Err(busy("this gateway is waiting for a snapshot itself"));

@@ -4,11 +4,10 @@ pub(crate) mod feeds;
 
 use actix_web::{HttpResponse, web};
 use gavel_service::Service;
-use gavel_service::access::Secret;
 use gavel_service::paging::PageQuery;
 use gavel_service::webhooks::dead_letters::{DeadLetter, Resent};
-use gavel_service::webhooks::{CallbackView, WebhookRequest, WebhookView, Webhooks};
-use serde::Serialize;
+use gavel_service::webhooks::{CallbackView, WebhookRequest, WebhookSecret, WebhookView, Webhooks};
+use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::error::{ApiError, ErrorBody};
@@ -32,17 +31,20 @@ pub(crate) struct CallbackList {
 }
 
 #[derive(Serialize, ToSchema)]
-pub(crate) struct WebhookSecret {
-    secret: Secret,
-}
-
-#[derive(Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct DeadLetters {
     dead_letters: Vec<DeadLetter>,
     /// Pass this as `cursor` to get the next page. Absent on the last page.
     #[serde(rename = "nextCursor", skip_serializing_if = "Option::is_none")]
     next_cursor: Option<String>,
+}
+
+/// The query of a secret's renewal.
+#[derive(Deserialize, utoipa::IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct RenewalQuery {
+    /// The tenant, if it is not the caller's own. Only an operator may name another one.
+    tenant: Option<String>,
 }
 
 /// Lists the webhooks with their health.
@@ -108,14 +110,25 @@ pub(crate) async fn enable(
 }
 
 /// Returns the secret that signs per-request webhooks that have no secret of their own.
-#[utoipa::path(get, path = "/api/v1/webhooks/secret", operation_id = "webhook_secret", tag = "webhooks", responses((status = 200, body = WebhookSecret)))]
+#[utoipa::path(get, path = "/api/v1/webhooks/secret", operation_id = "webhook_secret", tag = "webhooks",
+    responses((status = 200, body = WebhookSecret), (status = 409, body = ErrorBody)))]
 pub(crate) async fn secret(
     webhooks: web::Data<Webhooks>,
     Authenticated(caller): Authenticated,
 ) -> Result<web::Json<WebhookSecret>, ApiError> {
-    Ok(web::Json(WebhookSecret {
-        secret: webhooks.default_secret(&caller)?,
-    }))
+    Ok(web::Json(webhooks.default_secret(&caller).await?))
+}
+
+/// Replaces the tenant's secret for per-request webhooks with a random one, and returns it.
+#[utoipa::path(post, path = "/api/v1/webhooks/secret/renew", operation_id = "renew_webhook_secret", tag = "webhooks", params(RenewalQuery),
+    responses((status = 200, body = WebhookSecret), (status = 404, body = ErrorBody)))]
+pub(crate) async fn renew_secret(
+    webhooks: web::Data<Webhooks>,
+    Authenticated(caller): Authenticated,
+    query: web::Query<RenewalQuery>,
+) -> Result<web::Json<WebhookSecret>, ApiError> {
+    let renewed = webhooks.renew_default_secret(&caller, query.tenant.as_deref());
+    Ok(web::Json(renewed.await?))
 }
 
 /// Lists the events that could not be delivered, oldest first.

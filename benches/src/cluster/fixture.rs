@@ -22,6 +22,9 @@ use super::super::figures::Output;
 use super::super::problems;
 use super::producer::Producer;
 
+/// The file with the members' secret, in the fixture's directory.
+const SECRET_FILE: &str = "secret";
+
 /// The broker and topologies of a run.
 pub(super) struct Fixture {
     pub(super) broker: Broker,
@@ -59,7 +62,17 @@ impl Fixture {
             topology.declare(&connection).await?;
         }
         problems::write_sum(&fixture.dir.path().join("problems"))?;
+        // A temporary file is readable only by its owner.
+        let secret = tempfile::NamedTempFile::new_in(fixture.dir.path())?;
+        std::fs::write(&secret, Uuid::new_v4().to_string())?;
+        secret.persist(fixture.dir.path().join(SECRET_FILE))?;
         Ok(fixture)
+    }
+
+    /// Returns the setting that names the secret of the members.
+    fn secret_setting(&self) -> String {
+        let file = self.dir.path().join(SECRET_FILE);
+        format!("cluster.secret_file={}", file.display())
     }
 
     /// Creates a directory that is deleted with the fixture.
@@ -89,11 +102,14 @@ impl Fixture {
         let data = self.dir(&format!("{name}/data"))?;
         let url = self.url.clone();
         let prefix = format!("amqp.prefix={}", self.topology.prefix());
+        let secret = self.secret_setting();
         let name = name.to_owned();
         let started = tokio::task::spawn_blocking(move || {
             // The sockets of `ws_load` do not respond to pings, and a stub cannot judge a canary.
             let own = [
                 prefix.as_str(),
+                secret.as_str(),
+                "cluster.listen=127.0.0.1:0",
                 "websocket.ping_interval=1h",
                 "shutdown.notice=0ms",
                 "canary.interval=0s",
@@ -115,9 +131,10 @@ impl Fixture {
         let data = data.to_owned();
         let url = self.url.clone();
         let prefix = format!("amqp.prefix={}", self.topology.prefix());
+        let secret = self.secret_setting();
         let name = name.to_owned();
         let started = tokio::task::spawn_blocking(move || {
-            Server::judgehost(&url, &name, &data, &problems, cpu, &[&prefix])
+            Server::judgehost(&url, &name, &data, &problems, cpu, &[&prefix, &secret])
         });
         started.await?
     }

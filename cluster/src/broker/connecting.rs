@@ -207,7 +207,7 @@ impl Tls {
 ///
 /// # Errors
 /// If the file cannot be read or has no certificate.
-pub fn read_certificates(path: &Path) -> io::Result<Vec<CertificateDer<'static>>> {
+fn read_certificates(path: &Path) -> io::Result<Vec<CertificateDer<'static>>> {
     let pem = std::fs::read(path)?;
     let found = CertificateDer::pem_slice_iter(judging::text::strip_bom(&pem));
     match found.collect::<Result<Vec<_>, _>>() {

@@ -120,10 +120,7 @@ impl VersionReplicator {
     async fn ask(&self, url: String, (problem, hash): VersionKey) -> bool {
         let agent = self
             .secret
-            .client()
-            .timeout_global(Some(FIRST_TIMEOUT))
-            .build()
-            .new_agent();
+            .client(|client| client.timeout_global(Some(FIRST_TIMEOUT)));
         let request = agent
             .put(format!(
                 "{}{}/copies/{hash}",
@@ -131,7 +128,8 @@ impl VersionReplicator {
                 wire::BASE_PATH
             ))
             .query("problem", problem.as_str())
-            .header("authorization", self.secret.gateway_bearer());
+            .header("authorization", self.secret.bearer())
+            .header(wire::GATEWAY_TOKEN_HEADER, self.members.own_token());
         let gone = async {
             while self.peers().contains(&url) {
                 sleep(POLL_INTERVAL).await;

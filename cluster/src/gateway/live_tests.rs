@@ -107,6 +107,25 @@ fn judgehost_may_be_available_while_no_announcement_arrives() {
 }
 
 #[test]
+fn only_the_certificate_that_a_gateway_has_announced_is_trusted() {
+    let members = Members::new(SystemClock::shared(), Vec::new());
+    let trusts = |fingerprint| members.trusted_listeners().contains(fingerprint);
+    let announce = |role, fingerprint: &str| {
+        let mut announced = announcement(role, "one");
+        announced.status.certificate_fingerprint = Some(fingerprint.to_owned());
+        members.record_announcement(announced);
+    };
+    announce(Role::Gateway, "first");
+    announce(Role::Judgehost, "forged");
+    assert_eq!(["first", "forged"].map(trusts), [true, false]);
+    announce(Role::Gateway, "second");
+    members.listeners.set_if_unknown("one", "first");
+    members.listeners.set_if_unknown("absent", "stored");
+    let trusted = ["first", "forged", "second", "stored"].map(trusts);
+    assert_eq!(trusted, [false, false, true, true]);
+}
+
+#[test]
 fn availability_distinguishes_judging_now_from_judging_later() {
     let (_clock, members) = listening_gateway();
     let unable = BTreeSet::from(["small".to_owned()]);

@@ -20,6 +20,7 @@ use crate::rules::Millis;
 use crate::rules::passing::HostAvailability;
 use crate::rules::presence::{AnnouncementKind, Member, Presence, Role};
 use crate::rules::reception::{Reception, SILENCE_THRESHOLD_MS};
+use crate::transfer::{TrustedListeners, wire};
 
 /// A process that has been silent for this long is considered gone.
 pub(super) const FORGET_AFTER: Millis = 15_000;
@@ -146,6 +147,8 @@ pub struct Members {
     own: Mutex<SelfCheckResults>,
     /// The random token of this process, which is never announced or stored.
     pub(super) token: uuid::Uuid,
+    /// The certificates that gateways have announced.
+    pub(super) listeners: TrustedListeners,
     /// Gateway URLs from the configuration.
     configured: Vec<String>,
     /// The number of announcements received.
@@ -173,10 +176,12 @@ impl Members {
         Arc::new(Self {
             clock,
             presence: Mutex::new(Presence::new(FORGET_AFTER)),
-            gateways: watch::Sender::new(configured.clone()),
+            // No listener is trusted before the first announcement.
+            gateways: watch::Sender::default(),
             own: Mutex::new(SelfCheckResults::starting()),
             token: uuid::Uuid::new_v4(),
-            configured,
+            listeners: TrustedListeners::default(),
+            configured: configured.iter().map(|url| wire::with_tls(url)).collect(),
             announcements: AtomicU64::new(0),
             resting: Mutex::default(),
             builds: Arc::default(),
@@ -225,6 +230,13 @@ impl Members {
         if received == AnnouncementKind::Duplicate {
             tracing::error!(?role, name, "two members have the same cluster.name");
         }
+        if role == Role::Gateway {
+            let fingerprints = presence
+                .members(now)
+                .filter(|member| member.role == role && member.name == name)
+                .filter_map(|member| member.state.status.certificate_fingerprint.clone());
+            self.listeners.set(&name, fingerprints.collect());
+        }
         let announced = presence
             .members(now)
             .filter_map(|member| member.state.url.clone());
@@ -250,6 +262,12 @@ impl Members {
     /// Returns the gateway URLs from the configuration.
     pub(crate) fn configured_gateways(&self) -> &[String] {
         &self.configured
+    }
+
+    /// Returns the listeners that this process trusts, now and after later announcements.
+    #[must_use]
+    pub fn trusted_listeners(&self) -> TrustedListeners {
+        self.listeners.clone()
     }
 
     /// Watches the URLs of the gateways.

@@ -73,7 +73,7 @@ impl PeerChecks {
     async fn ask_all(&self) -> Result<Vec<(String, Option<ReplicaStatus>)>, RecordError> {
         let shared = &self.log.shared;
         let known = roster::known_gateways(&Records::new(&shared.store, shared.store.clone()))?;
-        let mut peers = roster::with_live(known, &self.members);
+        let mut peers = self.with_live_and_trusted(known);
         peers.retain(|(name, _)| *name != shared.name);
         let asked = peers.into_iter().map(|(name, peer)| async move {
             let status = match self.client.as_ref().zip(peer.url) {

@@ -33,6 +33,9 @@ const INTERVAL: Duration = Duration::from_secs(1);
 pub struct KnownGateway {
     /// The URL of its cluster listener.
     pub url: Option<String>,
+    /// The fingerprint of that listener's certificate.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fingerprint: Option<String>,
     /// The id of its last process, if that has shut down cleanly.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stopped: Option<Uuid>,
@@ -123,7 +126,21 @@ impl PeerChecks {
     fn roster(&self) -> Vec<(String, KnownGateway)> {
         let store = &self.log.shared.store;
         let known = known_gateways(&Records::new(store, store.clone()));
-        with_live(known.unwrap_or_default(), &self.members)
+        self.with_live_and_trusted(known.unwrap_or_default())
+    }
+
+    /// Adds the live gateways to the stored ones, and trusts their listeners. A gateway that has
+    /// started without a broker has heard no announcement.
+    pub(super) fn with_live_and_trusted(
+        &self,
+        known: Vec<(String, KnownGateway)>,
+    ) -> Vec<(String, KnownGateway)> {
+        for (name, gateway) in &known {
+            if let Some(fingerprint) = &gateway.fingerprint {
+                self.members.listeners.set_if_unknown(name, fingerprint);
+            }
+        }
+        with_live(known, &self.members)
     }
 }
 
@@ -186,6 +203,7 @@ pub(super) fn with_live(
             let gateway = KnownGateway {
                 silent: before.as_ref().is_some_and(|before| before.silent),
                 url: url.or(before.and_then(|before| before.url)),
+                fingerprint: member.state.status.certificate_fingerprint.clone(),
                 stopped: stopped.filter(|stopped| *stopped == instance),
             };
             all.insert(member.name.to_owned(), gateway);

@@ -90,7 +90,6 @@ impl Members {
             (FaultKind::Version, Vec::from_iter(foreign)),
             (FaultKind::Listener, missing_listeners(&live)),
             (FaultKind::Listener, unreachable_listeners(&live)),
-            (FaultKind::Listener, untrusted_listeners(&live)),
             (FaultKind::Clock, differing_clocks(&live)),
             (FaultKind::Problems, differing_problems(&live)),
             (FaultKind::Settings, differing_settings(&live)),
@@ -172,19 +171,6 @@ fn unreachable_listeners(live: &[Live]) -> Vec<String> {
         } else if wire::is_url(target) {
             messages.push(format!(
                 "{members} cannot reach the listener at {target} ({error}); check cluster.gateways"
-            ));
-        }
-    }
-    messages
-}
-
-fn untrusted_listeners(live: &[Live]) -> Vec<String> {
-    let mut messages = Vec::new();
-    for member in live {
-        for (gateway, error) in &member.status.certificate_errors {
-            messages.push(format!(
-                "{}: it does not trust gateway {gateway} ({error}); check cluster.ca_file",
-                member.id()
             ));
         }
     }

@@ -1,4 +1,4 @@
-//! Asks a gateway's cluster listener whether it accepts a secret, and which problems it has.
+//! Asks a gateway's cluster listener whether it accepts the secret, and which problems it has.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -6,9 +6,8 @@ use std::time::Duration;
 use judging::ids::{ContentHash, ProblemId};
 use serde::Deserialize;
 use ureq::Body;
-use ureq::http::{HeaderValue, Response};
+use ureq::http::Response;
 
-use super::secrets::SecretKind;
 use crate::transfer::{Secret, wire};
 
 /// The timeout of a request. A gateway that does not answer is asked again later.
@@ -16,47 +15,25 @@ const TIMEOUT: Duration = Duration::from_secs(2);
 /// The maximum size of a list of problems, enough for a hundred thousand.
 const MAX_LIST_BYTES: u64 = 32 << 20;
 
-/// Why a listener gave no answer about a secret.
-pub(super) enum ProbeError {
-    /// Its certificate is not trusted.
-    Untrusted(String),
-    /// The address leads nowhere, or to something else than the gateway.
-    Unreachable(String),
-}
-
-/// Returns whether the gateway at `url` accepts the secret. `name` is the gateway that has
-/// announced the URL, if any.
+/// Returns whether the gateway at `url` accepts the secret, or why the address leads nowhere or to
+/// something else. `name` is the gateway that has announced the URL, if any.
 pub(super) async fn accepts(
     url: &str,
     name: Option<&str>,
     secret: &Secret,
-    kind: SecretKind,
-) -> Result<bool, ProbeError> {
-    let (path, bearer) = match kind {
-        SecretKind::Cluster => ("auth/member", secret.bearer()),
-        SecretKind::Gateway => ("auth/gateway", secret.gateway_bearer()),
-    };
-    let response = get(url, path, secret, bearer).await.map_err(|error| {
-        if error.contains("invalid peer certificate") {
-            ProbeError::Untrusted(error)
-        } else {
-            ProbeError::Unreachable(error)
-        }
-    })?;
+) -> Result<bool, String> {
+    let response = get(url, "auth/member", secret).await?;
     let responder = response.headers().get(wire::GATEWAY_HEADER);
     let responder = responder.and_then(|value| value.to_str().ok());
     if let Some((responder, name)) = responder.zip(name)
         && responder != name
     {
-        let error = format!("gateway {responder:.128} answers at that address");
-        return Err(ProbeError::Unreachable(error));
+        return Err(format!("gateway {responder:.128} answers at that address"));
     }
     match response.status().as_u16() {
         204 => Ok(true),
         401 => Ok(false),
-        status => Err(ProbeError::Unreachable(format!(
-            "another service answers with status {status}"
-        ))),
+        status => Err(format!("another service answers with status {status}")),
     }
 }
 
@@ -70,7 +47,7 @@ pub(super) async fn problems(
         id: ProblemId,
         hash: ContentHash,
     }
-    let mut response = get(url, "problems", secret, secret.bearer()).await.ok()?;
+    let mut response = get(url, "problems", secret).await.ok()?;
     let read = supervision::blocking(move || {
         let body = response.body_mut().with_config().limit(MAX_LIST_BYTES);
         let list: Vec<Listed> = serde_json::from_slice(&body.read_to_vec().ok()?).ok()?;
@@ -79,16 +56,12 @@ pub(super) async fn problems(
     read.await.ok()?
 }
 
-async fn get(
-    url: &str,
-    path: &str,
-    secret: &Secret,
-    bearer: HeaderValue,
-) -> Result<Response<Body>, String> {
+async fn get(url: &str, path: &str, secret: &Secret) -> Result<Response<Body>, String> {
     let url = format!("{}{}/{path}", url.trim_end_matches('/'), wire::BASE_PATH);
-    let config = secret.client().timeout_global(Some(TIMEOUT)).build();
+    let agent = secret.client(|client| client.timeout_global(Some(TIMEOUT)));
+    let bearer = secret.bearer();
     let sent = supervision::blocking(move || {
-        let request = config.new_agent().get(url).header("authorization", bearer);
+        let request = agent.get(url).header("authorization", bearer);
         request
             .call()
             .map_err(|error| format!("{:.300}", error.to_string()))

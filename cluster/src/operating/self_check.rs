@@ -1,5 +1,5 @@
 //! The task by which a process learns whether it is drained, whether it reaches the gateways, and
-//! whether its secrets are right. It pauses and resumes the process's judgehost.
+//! whether its secret is right. It pauses and resumes the process's judgehost.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -15,8 +15,8 @@ use tokio::sync::Notify;
 use uuid::Uuid;
 
 use super::drains::DrainList;
-use super::probe::{self, ProbeError};
-use super::secrets::{Participant, SecretCheck, SecretKind};
+use super::probe;
+use super::secrets::{Participant, SecretCheck, WRONG_SECRET_ADVICE};
 use super::status::SelfCheckResults;
 use crate::gateway::Members;
 use crate::judgehost::AmqpJobs;
@@ -42,10 +42,8 @@ pub struct SelfCheck {
     pub name: String,
     /// The live processes of the cluster.
     pub members: Arc<Members>,
-    /// The secrets of this process, if it has any.
+    /// The secret of this process, if it has one.
     pub secret: Option<Secret>,
-    /// Whether this is a gateway with `cluster.gateway_secret_file`.
-    pub has_gateway_secret: bool,
     /// The records, if this process is a gateway.
     pub records: Option<Records>,
     /// The problems, if this process is a gateway.
@@ -58,14 +56,13 @@ pub struct SelfCheck {
     pub announce: Arc<Notify>,
 }
 
-/// A secret to try at a gateway.
+/// A gateway at which to try the secret.
 #[derive(Clone, PartialEq)]
 struct Target {
     gateway: String,
     url: Option<String>,
-    /// A gateway that has restarted may have other secrets.
+    /// A gateway that has restarted may have another secret.
     instance: Uuid,
-    kind: SecretKind,
 }
 
 impl SelfCheck {
@@ -73,7 +70,6 @@ impl SelfCheck {
     pub async fn run(self) {
         let mut own = self.members.self_check_results();
         own.is_host_drained |= self.jobs.is_some() && fs::metadata(&self.drain_file).await.is_ok();
-        own.has_gateway_secret = self.has_gateway_secret;
         let mut probed = Vec::new();
         let mut probed_at = Instant::now();
         let mut stored = None;
@@ -105,8 +101,8 @@ impl SelfCheck {
             }
             // Without the gateways' announcements, a wrong secret would seem to be the only one.
             let has_gateways = all.iter().any(|member| member.role == Role::Gateway);
-            let may_lack_members = own.wrong_secret.is_some()
-                && !(has_gateways && self.members.is_discovery_complete());
+            let may_lack_members =
+                own.wrong_secret && !(has_gateways && self.members.is_discovery_complete());
             if !may_lack_members {
                 self.judge_secrets(&mut own, &all);
             }
@@ -193,17 +189,11 @@ impl SelfCheck {
         let is_host = self.role() == Role::Judgehost;
         let gateways = all.iter().filter(|member| member.role == Role::Gateway);
         for other in gateways.filter(|gateway| is_host || gateway.name != self.name) {
-            let target = |kind| Target {
+            targets.push(Target {
                 gateway: other.name.clone(),
                 url: other.url.clone(),
                 instance: other.status.instance,
-                kind,
-            };
-            targets.push(target(SecretKind::Cluster));
-            // A gateway secret is added to one gateway at a time, and each must become ready.
-            if self.has_gateway_secret && other.status.has_gateway_secret {
-                targets.push(target(SecretKind::Gateway));
-            }
+            });
         }
         let configured = self.members.configured_gateways().iter();
         let is_announced = |url: &String| all.iter().any(|member| member.url.as_ref() == Some(url));
@@ -214,7 +204,6 @@ impl SelfCheck {
                     gateway: url.clone(),
                     url: Some(url.clone()),
                     instance: Uuid::nil(),
-                    kind: SecretKind::Cluster,
                 }),
         );
         targets.truncate(MAX_PROBES);
@@ -235,21 +224,13 @@ impl SelfCheck {
         let answered = answers.iter().flatten().flatten().count();
         reach.record_probes(answered + unanswered, answered);
         let earlier = std::mem::take(&mut own.secret_checks);
-        let was_untrusted = std::mem::take(&mut own.certificate_errors);
         let was_unreachable = std::mem::take(&mut own.unreachable);
         let failed_before = std::mem::take(failed);
         for (target, answer) in targets.iter().zip(answers) {
             let gateway = target.gateway.clone();
             let answer = match answer {
                 Ok(answer) => answer,
-                Err(ProbeError::Untrusted(error)) => {
-                    if !was_untrusted.contains_key(&gateway) {
-                        tracing::error!(gateway, error, "a certificate is not trusted");
-                    }
-                    own.certificate_errors.insert(gateway, error);
-                    None
-                }
-                Err(ProbeError::Unreachable(error)) => {
+                Err(error) => {
                     failed.push(target.clone());
                     if failed_before.contains(target) {
                         if !was_unreachable.contains_key(&gateway) {
@@ -266,15 +247,13 @@ impl SelfCheck {
         }
     }
 
-    async fn probe(&self, target: &Target) -> Result<Option<bool>, ProbeError> {
+    async fn probe(&self, target: &Target) -> Result<Option<bool>, String> {
         let Some((url, secret)) = target.url.as_ref().zip(self.secret.as_ref()) else {
             return Ok(None);
         };
         // A URL in `cluster.gateways` has no name, and may lead to any gateway.
         let name = Some(target.gateway.as_str()).filter(|name| name != url);
-        probe::accepts(url, name, secret, target.kind)
-            .await
-            .map(Some)
+        probe::accepts(url, name, secret).await.map(Some)
     }
 
     fn problem_directories(&self) -> Option<String> {
@@ -318,24 +297,16 @@ impl SelfCheck {
         earlier: &[SecretCheck],
     ) -> Option<SecretCheck> {
         let gateway = target.gateway.clone();
-        let kind = target.kind;
-        let earlier = earlier
-            .iter()
-            .find(|check| check.gateway == gateway && check.kind == kind);
+        let earlier = earlier.iter().find(|check| check.gateway == gateway);
         let earlier = earlier.map(|check| check.accepted);
         if answer == Some(false) && earlier != answer {
             tracing::warn!(
                 gateway,
-                setting = kind.file_setting_name(),
-                "a gateway refuses a secret"
+                "a gateway refuses the secret in cluster.secret_file"
             );
         }
         let accepted = answer.or(earlier)?;
-        Some(SecretCheck {
-            gateway,
-            kind,
-            accepted,
-        })
+        Some(SecretCheck { gateway, accepted })
     }
 
     fn judge_secrets(&self, own: &mut SelfCheckResults, all: &[Participant]) {
@@ -345,11 +316,11 @@ impl SelfCheck {
             url: None,
             status: own.to_announcement(self.role()),
         };
-        let wrong = this.wrong_secret(all);
+        let wrong = this.has_wrong_secret(all);
         if std::mem::replace(&mut own.wrong_secret, wrong) != wrong {
             match wrong {
-                Some(kind) => tracing::error!("{}", kind.advice()),
-                None => tracing::info!("the secrets of this member no longer count as wrong"),
+                true => tracing::error!("{WRONG_SECRET_ADVICE}"),
+                false => tracing::info!("the secret of this member no longer counts as wrong"),
             }
         }
     }

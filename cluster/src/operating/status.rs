@@ -11,7 +11,7 @@ use uuid::Uuid;
 use super::clocks::ClockOffsetSamples;
 use super::drains::DrainList;
 use super::pauses::AnnouncedPause;
-use super::secrets::{SecretCheck, SecretKind};
+use super::secrets::{SecretCheck, WRONG_SECRET_ADVICE};
 use crate::gateway::Members;
 use crate::rules::presence::Role;
 
@@ -47,16 +47,14 @@ pub struct MemberStatus {
     /// Gateways only: the toolchain versions that the API lists, by language.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub listed_versions: Option<BTreeMap<String, String>>,
-    /// Gateways only: whether `cluster.gateway_secret_file` is set.
-    pub has_gateway_secret: bool,
-    /// Gateways only: the hash of the token with which it asks for snapshots.
+    /// Gateways only: the hash of the public key in the certificate of its cluster listener.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub certificate_fingerprint: Option<String>,
+    /// Gateways only: the hash of the token with which it asks for snapshots and copies.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub token_hash: Option<String>,
-    /// Which gateways accept its secrets.
+    /// Which gateways accept its secret.
     pub secret_checks: Vec<SecretCheck>,
-    /// The gateways whose certificates it does not trust, each with the reason.
-    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-    pub certificate_errors: BTreeMap<String, String>,
     /// The gateways whose listeners it cannot reach, each with the reason.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub unreachable: BTreeMap<String, String>,
@@ -79,9 +77,9 @@ pub struct MemberStatus {
     /// Judgehosts only: whether `pools.judging` is off, so that it tests no languages.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub judging_off: bool,
-    /// The secret that it considers wrong.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub wrong_secret: Option<SecretKind>,
+    /// Whether it considers its secret wrong.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub wrong_secret: bool,
     /// The number of the last deletion of compiled programs after an erasure.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub erasure_round: Option<i64>,
@@ -102,13 +100,11 @@ pub struct SelfCheckResults {
     pub(super) is_host_drained: bool,
     /// Why the judgehost of this process is sick.
     pub(super) sickness: Option<String>,
-    pub(super) has_gateway_secret: bool,
     pub(super) secret_checks: Vec<SecretCheck>,
-    pub(super) certificate_errors: BTreeMap<String, String>,
     pub(super) unreachable: BTreeMap<String, String>,
     pub(super) problem_directories: Option<String>,
     pub(super) differing_problems: Vec<String>,
-    pub(super) wrong_secret: Option<SecretKind>,
+    pub(super) wrong_secret: bool,
 }
 
 impl Members {
@@ -138,21 +134,18 @@ impl SelfCheckResults {
             is_checked: false,
             is_host_drained: false,
             sickness: None,
-            has_gateway_secret: false,
             secret_checks: Vec::new(),
-            certificate_errors: BTreeMap::new(),
             unreachable: BTreeMap::new(),
             problem_directories: None,
             differing_problems: Vec::new(),
-            wrong_secret: None,
+            wrong_secret: false,
         }
     }
 
-    /// Returns the secret that is wrong and that this role needs, if there is one.
+    /// Whether the secret of this process is wrong.
     #[must_use]
-    pub fn wrong_secret(&self, role: Role) -> Option<SecretKind> {
+    pub fn has_wrong_secret(&self) -> bool {
         self.wrong_secret
-            .filter(|kind| role == Role::Gateway || *kind == SecretKind::Cluster)
     }
 
     /// Whether the judgehost of this process is sick.
@@ -168,8 +161,8 @@ impl SelfCheckResults {
 
     /// The job source itself decides what follows from its sickness.
     pub(super) fn reason_to_take_no_jobs(&self) -> Option<&'static str> {
-        if let Some(kind) = self.wrong_secret(Role::Judgehost) {
-            Some(kind.advice())
+        if self.wrong_secret {
+            Some(WRONG_SECRET_ADVICE)
         } else if self.is_host_drained {
             Some("this judgehost is drained; see gavel cluster resume")
         } else {
@@ -183,11 +176,9 @@ impl SelfCheckResults {
         let mut status = MemberStatus {
             instance: self.instance,
             drained: role == Role::Judgehost && self.is_host_drained,
-            has_gateway_secret: role == Role::Gateway && self.has_gateway_secret,
             secret_checks: self.secret_checks.clone(),
-            certificate_errors: self.certificate_errors.clone(),
             unreachable: self.unreachable.clone(),
-            wrong_secret: self.wrong_secret(role),
+            wrong_secret: self.wrong_secret,
             ..MemberStatus::default()
         };
         if role == Role::Gateway {

@@ -68,16 +68,14 @@ struct ErrorBody {
 
 impl Fetch {
     pub(super) fn new(config: &TransferConfig) -> Self {
-        let agent = config
-            .secret
-            .client()
-            .timeout_resolve(Some(config.connect))
-            .timeout_connect(Some(config.connect))
-            .timeout_per_read(Some(config.stalled))
-            .timeout_per_write(Some(config.stalled))
-            .timeout_global(Some(config.whole))
-            .build()
-            .new_agent();
+        let agent = config.secret.client(|client| {
+            client
+                .timeout_resolve(Some(config.connect))
+                .timeout_connect(Some(config.connect))
+                .timeout_per_read(Some(config.stalled))
+                .timeout_per_write(Some(config.stalled))
+                .timeout_global(Some(config.whole))
+        });
         Self {
             agent,
             secret: config.secret.clone(),
@@ -100,7 +98,7 @@ impl Fetch {
             .timeout_global(None)
             .build();
         let response = request
-            .header("authorization", self.secret.gateway_bearer())
+            .header("authorization", self.secret.bearer())
             .header(wire::GATEWAY_TOKEN_HEADER, token)
             .header(wire::SNAPSHOT_VERSION_HEADER, "2")
             .call();

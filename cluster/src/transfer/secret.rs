@@ -1,17 +1,22 @@
-//! The secret that gateways and judgehosts share, and the optional secret that only gateways have.
-//! They are read once, sent as bearer tokens, and never printed. During a rotation, a member also
-//! accepts a second value of each, which it never sends.
+//! The secret that gateways and judgehosts share. It is read once, sent as a bearer token to
+//! trusted listeners, and never printed. During a rotation, a gateway also accepts a second value,
+//! which it never sends.
 
 use std::fmt;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use rustls_pki_types::CertificateDer;
+use rustls::ClientConfig;
+use ureq::Agent;
 use ureq::config::ConfigBuilder;
 use ureq::http::HeaderValue;
-use ureq::tls::{Certificate, TlsConfig};
 use ureq::typestate::AgentScope;
+use ureq::unversioned::resolver::DefaultResolver;
+use ureq::unversioned::transport::{Connector, TcpConnector};
+
+use super::connector::TlsConnector;
+use super::trust::TrustedListeners;
 
 /// A shorter secret could be guessed.
 const MIN_CHARACTERS: usize = 16;
@@ -22,13 +27,10 @@ const MAX_CHARACTERS: usize = 1024;
 #[derive(Clone)]
 pub struct Secret {
     shared: Arc<str>,
-    /// The secret with which gateways authenticate to each other.
-    gateways: Arc<str>,
-    /// The other value of each during a rotation. Otherwise it is the same.
-    accepted_shared: Arc<str>,
-    accepted_gateways: Arc<str>,
-    /// Over TLS, the secret is sent only to gateways with a certificate from one of these.
-    authorities: Arc<[CertificateDer<'static>]>,
+    /// The other value during a rotation. Otherwise it is the same.
+    accepted: Arc<str>,
+    /// The listeners to which the secret may be sent.
+    listeners: TrustedListeners,
 }
 
 /// Why the secret is unusable. Never contains any part of the secret.
@@ -96,100 +98,70 @@ impl Secret {
         }
         let shared: Arc<str> = text.into();
         Ok(Self {
-            gateways: Arc::clone(&shared),
-            accepted_shared: Arc::clone(&shared),
-            accepted_gateways: Arc::clone(&shared),
+            accepted: Arc::clone(&shared),
             shared,
-            authorities: Arc::default(),
+            listeners: TrustedListeners::default(),
         })
     }
 
-    /// Sets a separate secret for gateway-only access. By default the shared secret is used.
-    #[must_use]
-    pub fn with_gateway_secret(self, gateways: &Self) -> Self {
-        let gateways = Arc::clone(&gateways.shared);
-        Self {
-            accepted_gateways: Arc::clone(&gateways),
-            gateways,
-            ..self
-        }
-    }
-
-    /// Also accepts the secrets of `other`, which members have before or after a rotation.
+    /// Also accepts `other`, which members have before or after a rotation.
     #[must_use]
     pub fn also_accepting(self, other: Self) -> Self {
         Self {
-            accepted_shared: other.shared,
-            accepted_gateways: other.gateways,
+            accepted: other.shared,
             ..self
         }
     }
 
-    /// Sets the certificate authorities of the gateways. By default, none is trusted.
+    /// Sets the listeners to which the secret may be sent. By default, none is trusted.
     #[must_use]
-    pub fn with_ca_certificates(self, authorities: Vec<CertificateDer<'static>>) -> Self {
-        Self {
-            authorities: authorities.into(),
-            ..self
-        }
+    pub fn trusting(self, listeners: TrustedListeners) -> Self {
+        Self { listeners, ..self }
     }
 
-    /// Returns the certificate authorities of the gateways.
+    /// Returns the TLS settings of a connection that may carry this secret.
     #[must_use]
-    pub fn ca_certificates(&self) -> Vec<CertificateDer<'static>> {
-        self.authorities.to_vec()
+    pub fn tls_config(&self) -> Arc<ClientConfig> {
+        let verifier = Arc::new(self.listeners.clone());
+        Arc::new(store::tls::client_with_verifier(verifier))
     }
 
-    /// Returns the settings of an HTTP client that may send this secret. It verifies certificates,
-    /// and uses no proxies or redirects, so that the secret goes only to the named gateway.
-    pub(crate) fn client(&self) -> ConfigBuilder<AgentScope> {
-        store::tls::install_provider();
-        let roots = self.authorities.iter();
-        let roots = roots.map(|der| Certificate::from_der(der).to_owned());
-        ureq::Agent::config_builder()
+    /// Returns an HTTP client that may send this secret, with the timeouts that `configure` sets.
+    /// It connects only to trusted listeners, and uses no proxies or redirects.
+    pub fn client(
+        &self,
+        configure: impl FnOnce(ConfigBuilder<AgentScope>) -> ConfigBuilder<AgentScope>,
+    ) -> Agent {
+        let config = configure(Agent::config_builder())
             .http_status_as_error(false)
             .proxy(None)
             .max_redirects(0)
-            .tls_config(TlsConfig::builder().root_certs(roots.into()).build())
+            .build();
+        let connector = ().chain(TcpConnector::default());
+        let connector = connector.chain(TlsConnector(self.tls_config()));
+        Agent::with_parts(config, connector, DefaultResolver::default())
     }
 
-    /// Derives a key for `purpose` from each secret. The first is that of the gateways' current
-    /// secret, and the others are only for decrypting.
+    /// Derives a key for `purpose` from the current secret, and one from the accepted one.
+    /// Judgehosts can derive them too.
     #[must_use]
-    pub fn derive_keys(&self, purpose: &str) -> [[u8; 32]; 4] {
-        [
-            &self.gateways,
-            &self.accepted_gateways,
-            &self.shared,
-            &self.accepted_shared,
-        ]
-        .map(|secret| blake3::derive_key(purpose, secret.as_bytes()))
+    pub fn derive_keys(&self, purpose: &str) -> [[u8; 32]; 2] {
+        [&self.shared, &self.accepted].map(|secret| blake3::derive_key(purpose, secret.as_bytes()))
     }
 
     /// Returns whether an `Authorization` header authenticates a member of the cluster.
     #[must_use]
     pub fn authenticates_member(&self, authorization: &[u8]) -> bool {
-        is_bearer(authorization, &self.shared)
-            | is_bearer(authorization, &self.accepted_shared)
-            | self.authenticates_gateway(authorization)
-    }
-
-    /// Returns whether an `Authorization` header authenticates a gateway.
-    #[must_use]
-    pub fn authenticates_gateway(&self, authorization: &[u8]) -> bool {
-        is_bearer(authorization, &self.gateways) | is_bearer(authorization, &self.accepted_gateways)
+        is_bearer(authorization, &self.shared) | is_bearer(authorization, &self.accepted)
     }
 
     /// Returns the `Authorization` header value, marked as sensitive so that it is not logged.
     #[must_use]
     pub fn bearer(&self) -> HeaderValue {
-        bearer(&self.shared)
-    }
-
-    /// Returns the `Authorization` header value for gateway-only requests.
-    #[must_use]
-    pub fn gateway_bearer(&self) -> HeaderValue {
-        bearer(&self.gateways)
+        let value = HeaderValue::try_from(format!("Bearer {}", self.shared));
+        let mut value = value.expect("visible ASCII is a header's value");
+        value.set_sensitive(true);
+        value
     }
 }
 
@@ -201,13 +173,6 @@ fn is_bearer(authorization: &[u8], secret: &str) -> bool {
     // Hashes compare in constant time, whatever the lengths of their inputs.
     scheme.eq_ignore_ascii_case(b"bearer ")
         && blake3::hash(token) == blake3::hash(secret.as_bytes())
-}
-
-fn bearer(secret: &str) -> HeaderValue {
-    let value = HeaderValue::try_from(format!("Bearer {secret}"));
-    let mut value = value.expect("visible ASCII is a header's value");
-    value.set_sensitive(true);
-    value
 }
 
 impl fmt::Debug for Secret {
@@ -244,24 +209,6 @@ mod tests {
         for shown in [format!("{secret:?}"), format!("{:?}", secret.bearer())] {
             assert!(!shown.contains(TEXT), "{shown}");
         }
-    }
-
-    #[test]
-    fn judgehost_secret_does_not_authenticate_a_gateway() {
-        let one = Secret::parse(TEXT, "here").unwrap();
-        assert!(
-            one.authenticates_gateway(one.bearer().as_bytes()),
-            "only one"
-        );
-        let other = Secret::parse("fedcba9876543210", "there").unwrap();
-        let both = one.clone().with_gateway_secret(&other);
-        assert!(!both.authenticates_gateway(one.bearer().as_bytes()));
-        assert!(both.authenticates_gateway(both.gateway_bearer().as_bytes()));
-        assert_eq!(both.gateway_bearer(), other.bearer());
-        for header in [both.bearer(), both.gateway_bearer()] {
-            assert!(both.authenticates_member(header.as_bytes()));
-        }
-        assert!(!one.authenticates_member(other.bearer().as_bytes()));
     }
 
     #[test]

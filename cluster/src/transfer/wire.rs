@@ -9,7 +9,7 @@ pub const BASE_PATH: &str = "/cluster/v1";
 /// The header with the name of the gateway that responds. An address may lead to another gateway
 /// than the one that has announced it.
 pub const GATEWAY_HEADER: &str = "x-gavel-gateway";
-/// The header with which a gateway proves that it is one when it asks for a snapshot.
+/// The header with which a gateway proves that it is one when it asks for a snapshot or a copy.
 pub const GATEWAY_TOKEN_HEADER: &str = "x-gavel-gateway-token";
 /// In a request, the newest snapshot format that the gateway reads. In a response, the format that
 /// is sent.
@@ -23,6 +23,19 @@ pub const MANIFEST_MEDIA_TYPE: &str = "application/vnd.gavel.manifest.v1";
 #[must_use]
 pub fn is_url(text: &str) -> bool {
     text.starts_with("http://") || text.starts_with("https://")
+}
+
+/// Returns a gateway's URL with the scheme `https`, and with the host and the port that it had.
+#[must_use]
+pub fn with_tls(url: &str) -> String {
+    let url = url.trim_end_matches('/');
+    let Some(rest) = url.strip_prefix("http://") else {
+        return url.to_owned();
+    };
+    let (authority, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
+    let has_port = authority.contains(':') && !authority.ends_with(']');
+    let default_port = if has_port { "" } else { ":80" };
+    format!("https://{authority}{default_port}{path}")
 }
 
 /// Whether the host of a URL is a wildcard address such as `0.0.0.0`, which means the own machine
@@ -86,4 +99,23 @@ pub fn builds_path() -> String {
 #[must_use]
 pub fn build_path(token: uuid::Uuid, part: &str) -> String {
     format!("{BASE_PATH}/builds/{token}/{part}")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn http_url_gets_tls_at_the_same_port() {
+        for (url, expected) in [
+            ("http://g1:8081", "https://g1:8081"),
+            ("http://g1:8081/", "https://g1:8081"),
+            ("http://g1", "https://g1:80"),
+            ("http://[::1]", "https://[::1]:80"),
+            ("http://[::1]:8081", "https://[::1]:8081"),
+            ("https://g1/", "https://g1"),
+        ] {
+            assert_eq!(with_tls(url), expected);
+        }
+    }
 }

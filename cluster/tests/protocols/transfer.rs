@@ -4,3 +4,4 @@
 mod fetching;
 mod fixture;
 mod sharing;
+mod trust;

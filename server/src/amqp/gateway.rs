@@ -16,7 +16,7 @@ use cluster::intake::service::Intake;
 use cluster::intake::{IntakeBounds, ProducerPermissions};
 use cluster::outbound::{OutboundSender, ReplySender};
 use cluster::stream_log::{self, JobAssignment, StreamLog, StreamLogDependencies};
-use cluster::transfer::{StatusClient, TransferClient};
+use cluster::transfer::{ListenerCertificate, StatusClient, TransferClient};
 use gavel_config::model::Config;
 use gavel_service::Service;
 use judging::packages::MAX_SUBMISSION_BYTES;
@@ -47,6 +47,8 @@ pub struct Gateway {
     store: Store,
     problems: ProblemLibrary,
     pub(crate) stop_intake: tokio::sync::watch::Sender<bool>,
+    /// The certificate of the cluster listener.
+    pub certificate: ListenerCertificate,
     /// The URL at which packages are served to judgehosts.
     pub url: Arc<Mutex<Option<String>>>,
 }
@@ -78,7 +80,7 @@ impl Gateway {
             barrier: ReadBarrier::new(PeerChecks {
                 log: log.clone(),
                 members: Arc::clone(&link.members),
-                client: super::load_cluster_secret(config)?.map(StatusClient::new),
+                client: link.secret.clone().map(StatusClient::new),
                 stale_reads: config.cluster.stale_reads,
             }),
             duty: LeaderDuty::new(log.clone(), leading.clone(), Arc::clone(&link.members)),
@@ -92,6 +94,7 @@ impl Gateway {
             store: store.clone(),
             problems: problems.clone(),
             stop_intake: tokio::sync::watch::Sender::new(false),
+            certificate: ListenerCertificate::open(&config.paths.data)?,
             url: Arc::default(),
         })
     }
@@ -143,25 +146,13 @@ impl Gateway {
     /// Returns the task that replicates uploaded packages between gateways, if it can work.
     pub(crate) fn sharing(
         &self,
-        config: &Config,
         peers: Option<&TransferClient>,
         problems: &ProblemLibrary,
         changed: Arc<dyn Fn() + Send + Sync>,
     ) -> Option<PackageSync> {
-        let Some(transfer) = peers else {
-            tracing::warn!(
-                "cluster.secret_file is not set: packages uploaded to other gateways are not replicated here"
-            );
-            return None;
-        };
-        if config.cluster.listen.is_none() {
-            tracing::warn!(
-                "cluster.listen is not set: packages uploaded here are not replicated to other gateways"
-            );
-        }
         let link = &self.link;
         Some(PackageSync {
-            transfer: transfer.clone(),
+            transfer: peers?.clone(),
             library: problems.clone(),
             clock: Arc::clone(&self.clock),
             speak: Arc::clone(&link.speak),
@@ -172,12 +163,12 @@ impl Gateway {
     /// Returns what copies new versions between gateways, unless the cluster has no secret.
     ///
     /// # Errors
-    /// Fails if the secret or the cache of fetched packages cannot be read.
+    /// Fails if the cache of fetched packages cannot be read.
     pub fn replicator(&self, config: &Config) -> anyhow::Result<Option<VersionReplicator>> {
         let both = self
             .link
             .transfer_client(config)?
-            .zip(super::load_cluster_secret(config)?);
+            .zip(self.link.secret.clone());
         Ok(both.map(|(transfer, secret)| VersionReplicator {
             name: self.link.name.clone(),
             members: Arc::clone(&self.link.members),

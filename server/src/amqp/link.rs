@@ -7,10 +7,11 @@ use std::time::Duration;
 
 use actors::problems::ProblemLibrary;
 use anyhow::Context;
-use cluster::broker::{Broker, BrokerConfig, BrokerError, Secret, read_certificates};
+use cluster::broker::{Broker, BrokerConfig, BrokerError, Secret};
 use cluster::gateway::Members;
 use cluster::protocol::{self, JoinError};
 use cluster::publisher::Publisher;
+use cluster::rules::presence::Role;
 use cluster::topology::Topology;
 use cluster::transfer::{self, PackageBucket, TransferClient, TransferConfig};
 use gavel_config::model::Config;
@@ -24,6 +25,8 @@ use tokio::sync::Notify;
 const REPLY_FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
 /// The delay before the members' protocols are checked again after the broker has failed.
 const JOIN_RETRY_DELAY: Duration = Duration::from_secs(1);
+/// The interval between checks whether all members are known.
+const DISCOVERY_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The connection to the cluster.
 pub struct ClusterLink {
@@ -31,6 +34,8 @@ pub struct ClusterLink {
     pub topology: Topology,
     pub(crate) publisher: Publisher,
     pub members: Arc<Members>,
+    /// The secret of the cluster, for the listeners that gateways have announced.
+    pub secret: Option<transfer::Secret>,
     /// Triggers an immediate announcement to the other members.
     pub speak: Arc<Notify>,
     pub name: String,
@@ -61,6 +66,7 @@ impl ClusterLink {
         supervision: &Supervision,
         problems: ProblemLibrary,
     ) -> anyhow::Result<Self> {
+        let secret = load_cluster_secret(config)?;
         let broker = Broker::new(broker_config(config, role, &name)?);
         let topology =
             Topology::new(config.amqp.prefix.clone()).with_stream_bytes(config.amqp.stream_size.0);
@@ -101,6 +107,7 @@ impl ClusterLink {
             broker,
             topology,
             publisher,
+            secret: secret.map(|secret| secret.trusting(members.trusted_listeners())),
             members,
             speak: Arc::default(),
             name,
@@ -133,6 +140,29 @@ impl ClusterLink {
         }
     }
 
+    /// Ends a gateway without a listener if another gateway was running at its start, because that
+    /// one could not fetch its uploads.
+    pub(crate) async fn check_is_sole_gateway(self: Arc<Self>) {
+        while !self.members.is_discovery_complete() {
+            tokio::time::sleep(DISCOVERY_POLL_INTERVAL).await;
+        }
+        let mut other = None;
+        self.members.for_each_member(|member| {
+            if member.role == Role::Gateway && member.name != self.name {
+                other = Some(member.name.to_owned());
+            }
+        });
+        if let Some(other) = other {
+            self.supervision.escalate(Escalation {
+                actor: "sole-gateway".to_owned(),
+                reason: format!(
+                    "gateway {other} could not fetch the problems that are uploaded here; set \
+                     cluster.listen and cluster.secret_file on every gateway"
+                ),
+            });
+        }
+    }
+
     /// Runs `make` in the context of the publisher's runtime.
     pub(crate) fn enter<T>(&self, make: impl FnOnce() -> T) -> T {
         let runtime = self.runtime.lock();
@@ -143,9 +173,9 @@ impl ClusterLink {
     /// Returns the client that downloads from gateways, if a cluster secret is configured.
     ///
     /// # Errors
-    /// Fails if the secret or the cache cannot be used.
+    /// Fails if the cache cannot be used.
     pub fn transfer_client(&self, config: &Config) -> anyhow::Result<Option<TransferClient>> {
-        let Some(secret) = load_cluster_secret(config)? else {
+        let Some(secret) = self.secret.clone() else {
             return Ok(None);
         };
         let mut made = self.transfer.lock();
@@ -188,12 +218,12 @@ impl Drop for ClusterLink {
     }
 }
 
-/// Loads the cluster secret, if configured, together with the gateway-only secret and those that
-/// are accepted during a rotation.
+/// Loads the cluster secret, if configured, together with the one that is accepted during a
+/// rotation.
 ///
 /// # Errors
 /// Fails if a secret file cannot be used.
-pub fn load_cluster_secret(config: &Config) -> anyhow::Result<Option<transfer::Secret>> {
+pub(crate) fn load_cluster_secret(config: &Config) -> anyhow::Result<Option<transfer::Secret>> {
     let cluster = &config.cluster;
     let read = |file: &Path, key: &'static str| {
         let is_named = !file.as_os_str().is_empty();
@@ -203,30 +233,14 @@ pub fn load_cluster_secret(config: &Config) -> anyhow::Result<Option<transfer::S
     let Some(shared) = read(&cluster.secret_file, "cluster.secret_file")? else {
         return Ok(None);
     };
-    let gateways = read(&cluster.gateway_secret_file, "cluster.gateway_secret_file")?;
     let other = read(
         &cluster.accepted_secret_file,
         "cluster.accepted_secret_file",
     )?;
-    let other_gateways = read(
-        &cluster.accepted_gateway_secret_file,
-        "cluster.accepted_gateway_secret_file",
-    )?;
-    let pair = |shared: transfer::Secret, gateways: Option<&transfer::Secret>| match gateways {
-        Some(gateways) => shared.with_gateway_secret(gateways),
+    Ok(Some(match other {
+        Some(other) => shared.also_accepting(other),
         None => shared,
-    };
-    let accepted = pair(
-        other.unwrap_or_else(|| shared.clone()),
-        other_gateways.as_ref().or(gateways.as_ref()),
-    );
-    let secret = pair(shared, gateways.as_ref()).also_accepting(accepted);
-    if cluster.ca_file.as_os_str().is_empty() {
-        return Ok(Some(secret));
-    }
-    let authorities = read_certificates(&cluster.ca_file)
-        .with_context(|| format!("cluster.ca_file: cannot use {}", cluster.ca_file.display()))?;
-    Ok(Some(secret.with_ca_certificates(authorities)))
+    }))
 }
 
 /// Builds the broker configuration, including credentials and certificates.

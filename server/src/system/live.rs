@@ -40,24 +40,18 @@ pub(super) fn stop_anywhere(link: &ClusterLink) -> CancelHook {
 }
 
 impl System {
-    /// Returns the task that follows drains and checks the secrets.
-    pub(super) fn self_check(
-        &self,
-        link: &ClusterLink,
-        config: &Config,
-    ) -> anyhow::Result<SelfCheck> {
-        let is_set = !config.cluster.gateway_secret_file.as_os_str().is_empty();
-        Ok(SelfCheck {
+    /// Returns the task that follows drains and checks the secret.
+    pub(super) fn self_check(&self, link: &ClusterLink, config: &Config) -> SelfCheck {
+        SelfCheck {
             name: link.name.clone(),
             members: Arc::clone(&link.members),
-            secret: amqp::load_cluster_secret(config)?,
-            has_gateway_secret: is_set && self.storage.is_some(),
+            secret: link.secret.clone(),
             records: self.storage.as_ref().map(|it| it.records.clone()),
             problems: self.storage.as_ref().map(|_| self.problems.clone()),
             jobs: self.judging().and_then(|it| it.jobs.clone()),
             drain_file: config.paths.data.join("drained"),
             announce: Arc::clone(&link.speak),
-        })
+        }
     }
 
     /// Returns what announcing this process's roles and listening to the other members needs.

@@ -9,8 +9,8 @@ use actors::toolchains::ToolchainState;
 use cluster::broker::BrokerState;
 use cluster::gateway::Announcement;
 use cluster::judgehost::AmqpJobs;
-use cluster::operating::AnnouncedPause;
 use cluster::operating::drains::DrainList;
+use cluster::operating::{AnnouncedPause, WRONG_SECRET_ADVICE};
 use cluster::rules::presence::Role;
 use cluster::rules::sickness::Sickness;
 use store::ResourceShortage;
@@ -68,6 +68,7 @@ impl Readiness {
             let list = self.drain_list();
             announcement.sick = self.gateway_sickness();
             status.token_hash = Some(link.members.own_token_hash());
+            status.certificate_fingerprint = Some(gateway.certificate.fingerprint().to_owned());
             status.agreement = Some(gateway.log.agreement());
             status.lacks_judgehosts =
                 link.members.is_discovery_complete() && link.members.slots() == 0;
@@ -94,8 +95,8 @@ impl Readiness {
             status.building = link.members.is_building();
             // These fields keep gateways from counting on the judgehost.
             announcement.draining |= status.drained;
-            if let Some(kind) = status.wrong_secret {
-                announcement.unfit = Some(kind.advice().to_owned());
+            if status.wrong_secret {
+                announcement.unfit = Some(WRONG_SECRET_ADVICE.to_owned());
             }
         }
         announcement.status = status;
@@ -112,8 +113,8 @@ impl Readiness {
         }
         let link = self.link.as_ref()?;
         let own = link.members.self_check_results();
-        if let Some(kind) = own.wrong_secret(role) {
-            return Some(kind.advice().to_owned());
+        if own.has_wrong_secret() {
+            return Some(WRONG_SECRET_ADVICE.to_owned());
         }
         if let (Role::Gateway, Some(gateway)) = (role, &self.gateway) {
             let fetching = || {

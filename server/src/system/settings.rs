@@ -204,20 +204,19 @@ pub(super) fn ceilings(config: &Config, alone: Option<&super::JudgingSubsystem>)
     }
 }
 
-/// Creates the webhook sender. Webhook secrets are encrypted with a key that all gateways share.
+/// Creates the webhook sender.
 pub(super) fn webhooks(config: &Config, launch: &LaunchOptions) -> anyhow::Result<WebhookSettings> {
     let is_in_cluster = config.amqp.is_on();
     let secret = match crate::amqp::load_cluster_secret(config) {
-        // A single server needs the secrets only for a gateway's data that lacks a file of keys.
+        // A single server needs the secret only to open what a gateway has stored.
         Err(_) if !is_in_cluster => None,
         secret => secret?,
     };
-    let keys = secret
-        .iter()
-        .flat_map(|it| it.derive_keys("gavel webhooks 1"));
+    let derived = |purpose| Vec::from_iter(secret.iter().flat_map(|it| it.derive_keys(purpose)));
     let key = SealingKeySource {
         directory: config.paths.data.clone(),
-        of_secrets: keys.collect(),
+        old_webhook_keys: derived("gavel webhooks 1"),
+        request_keys: derived("gavel requests 1"),
         is_in_cluster,
     };
     Ok(WebhookSettings::new(config, key, launch.judge0_callback))

@@ -72,7 +72,7 @@ impl SubsystemBuilder<'_> {
         let store = self.store(link.is_some())?;
         problems.follow_records(
             &store,
-            link.is_some() && crate::amqp::load_cluster_secret(config)?.is_some(),
+            link.as_ref().is_some_and(|link| link.secret.is_some()),
         );
         let cluster = link
             .map(|link| {

@@ -136,7 +136,7 @@ impl System {
             },
         );
         tasks.spawn_actor("webhook-keys", service(), |service| async move {
-            service.webhooks().reseal_keys().await;
+            service.webhooks().share_keys().await;
         });
         tasks.spawn_actor(
             "rejudgings",
@@ -236,8 +236,10 @@ impl System {
     fn start_workspace_tasks(&self, config: &Config) -> anyhow::Result<()> {
         match (self.workspace_host.clone(), &self.link) {
             (Some(host), Some(link)) => {
-                let secret =
-                    amqp::load_cluster_secret(config)?.context("cluster.secret_file is not set")?;
+                let secret = link
+                    .secret
+                    .clone()
+                    .context("cluster.secret_file is not set")?;
                 let path = format!("{}/workspaces", cluster::transfer::wire::BASE_PATH);
                 let state = (host, link.members.watch_gateway_urls(), path, secret);
                 self.tasks.cluster.spawn_thread(
@@ -249,7 +251,7 @@ impl System {
                             gateways,
                             path,
                             secret.bearer(),
-                            secret.ca_certificates(),
+                            secret.tls_config(),
                         )
                     },
                 )?;
@@ -388,7 +390,7 @@ impl System {
             tasks.spawn_thread("jobs", jobs, cluster::judgehost::run)?;
             tasks.spawn_thread("disk-watch", watch, DiskWatch::run)?;
         }
-        tasks.spawn_actor("self-check", self.self_check(link, config)?, SelfCheck::run);
+        tasks.spawn_actor("self-check", self.self_check(link, config), SelfCheck::run);
         Ok(tasks.spawn_thread("live", self.live_parts(link, config), announce_and_listen)?)
     }
 
@@ -400,9 +402,13 @@ impl System {
     ) -> anyhow::Result<()> {
         let tasks = &self.tasks.cluster;
         let link = &gateway.link;
+        if config.cluster.listen.is_none() {
+            let check = ClusterLink::check_is_sole_gateway;
+            tasks.spawn_actor("sole-gateway", Arc::clone(link), check);
+        }
         let peers = link.transfer_client(config)?;
         let changed = judging::measure(self.judging());
-        if let Some(sharing) = gateway.sharing(config, peers.as_ref(), &self.problems, changed) {
+        if let Some(sharing) = gateway.sharing(peers.as_ref(), &self.problems, changed) {
             let state = (sharing, link.members.watch_gateway_urls());
             tasks.spawn_thread("packages", state, |(sharing, gateways)| {
                 sharing.run(gateways)

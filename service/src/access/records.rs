@@ -15,7 +15,7 @@ use crate::Rights;
 
 /// Exists once accounts are enabled.
 pub(super) const SITE_STATE: RecordType<Site, 0> = RecordType::new(SITE, "");
-/// Signs watch tokens in a cluster that has no secret.
+/// Signs watch tokens in a cluster.
 pub(super) const WATCH_SECRET: RecordType<String, 0> = RecordType::new(SITE, "watch-secret");
 /// Includes the tenants that were removed.
 pub(super) const TENANTS: RecordType<Tenant, 1> = RecordType::new(TENANT, "{name}");

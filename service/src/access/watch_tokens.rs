@@ -12,6 +12,7 @@ use judging::audiences::Audience;
 use judging::ids::{SubmissionId, Timestamp};
 use judging::records::Aggregate;
 use serde::{Deserialize, Serialize};
+use store::records::without_hook;
 use utoipa::ToSchema;
 
 use super::records::WATCH_SECRET;
@@ -74,12 +75,12 @@ impl Service {
 impl Access {
     /// Checks the signature of a token. [`Access::granted`] checks its expiry.
     pub(super) fn verify_watch_token(&self, token: &str) -> Result<VerifiedCredentials, Refusal> {
-        let keys = self.watch_keys()?;
+        let key = self.watch_key()?;
         let verify = || {
             let (claims, signature) = token.rsplit_once('_')?;
             // The comparison of two hashes takes constant time.
             let signature = blake3::Hash::from_hex(signature).ok()?;
-            keys.iter().find(|key| key.sign(claims) == signature)?;
+            key.filter(|key| key.sign(claims) == signature)?;
             let (id, expires_at) = claims.strip_prefix(PREFIX)?.split_once('_')?;
             let expires_at = Timestamp(expires_at.parse().ok()?);
             Some(VerifiedCredentials::Watch(id.parse().ok()?, expires_at))
@@ -87,27 +88,23 @@ impl Access {
         verify().ok_or(Refusal::Unauthorized("this watch token is not valid"))
     }
 
-    /// Returns the keys that verify tokens. The first one signs them.
-    fn watch_keys(&self) -> Result<Vec<SealingKey>, Refusal> {
-        let configured = self.server_keys.as_ref().map(|it| it.keys_in_use());
-        let configured = configured.transpose()?.unwrap_or_default();
-        if !configured.is_empty() {
-            return Ok(Vec::from_iter(
-                configured.iter().map(|it| it.for_purpose(PURPOSE)),
-            ));
+    /// Returns the key that signs tokens, once there is one.
+    fn watch_key(&self) -> Result<Option<SealingKey>, Refusal> {
+        if let Some(settings) = &self.server_keys
+            && let Some(key) = settings.single_server_key()?
+        {
+            return Ok(Some(key.for_purpose(PURPOSE)));
         }
-        // Gateways without a secret have only their records in common.
+        // The records are all that gateways have in common and that judgehosts cannot read.
         let stored = self.records.get(&WATCH_SECRET.key([]))?;
-        Ok(Vec::from_iter(
-            stored.map(|it| SealingKey::PUBLIC.for_purpose(&it)),
-        ))
+        Ok(stored.map(|secret| SealingKey::PUBLIC.for_purpose(&secret)))
     }
 
     async fn current_watch_key(&self) -> Result<SealingKey, Refusal> {
-        if self.watch_keys()?.is_empty() {
+        if self.watch_key()?.is_none() {
             Box::pin(retrying(|| self.store_watch_secret())).await?;
         }
-        self.watch_keys()?.first().copied().ok_or(Refusal::Behind)
+        self.watch_key()?.ok_or(Refusal::Behind)
     }
 
     async fn store_watch_secret(&self) -> Result<(), Refusal> {
@@ -118,6 +115,6 @@ impl Access {
         if self.records.get(&WATCH_SECRET.key([]))?.is_none() {
             tx.set(&WATCH_SECRET.key([]), &random(52));
         }
-        Ok(tx.commit().await?)
+        Ok(without_hook(tx.commit()).await?)
     }
 }

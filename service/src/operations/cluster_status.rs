@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use cluster::gateway::Announcement;
 use cluster::gateway::roster::{KnownGateway, known_gateways};
+use cluster::operating::WRONG_SECRET_ADVICE;
 use cluster::operating::drains::{DrainList, MemberName};
 use cluster::rules::presence::Role;
 use cluster::rules::reception::SILENCE_THRESHOLD_MS;
@@ -94,6 +95,7 @@ impl Service {
         for fault in members.faults() {
             status.warn(fault.message);
         }
+        status.warnings.extend(self.webhooks().secret_warning());
         status.check_agreement();
         for mismatch in self.toolchain_mismatches() {
             status.warn(mismatch.to_string());
@@ -153,7 +155,7 @@ impl MemberView {
             .not_ready
             .as_deref()
             .filter(|_| self.state == "unready");
-        let secret = status.wrong_secret.map(|it| it.advice());
+        let secret = status.wrong_secret.then_some(WRONG_SECRET_ADVICE);
         let unfit = self.says.unfit.as_deref();
         secret.or(unfit).or(not_ready).or(self.says.sick.as_deref())
     }
@@ -218,21 +220,14 @@ impl ClusterStatus {
     fn check_secrets(&mut self) {
         let all = self.members.iter();
         let all = Vec::from_iter(all.map(|it| (it.id(), &it.says.status)));
-        let wrong = all.iter().filter(|it| it.1.wrong_secret.is_some());
+        let wrong = all.iter().filter(|it| it.1.wrong_secret);
         let wrong = BTreeSet::from_iter(wrong.map(|it| it.0.clone()));
-        let is_used = all.iter().any(|it| it.1.has_gateway_secret);
         for (id, status) in all.iter().filter(|it| !wrong.contains(&it.0)) {
-            if is_used && id.role == Role::Gateway && !status.has_gateway_secret {
-                self.warnings.push(format!(
-                    "{id}: cluster.gateway_secret_file is set on other gateways, but not on this one"
-                ));
-            }
             for check in status.secret_checks.iter().filter(|it| !it.accepted) {
                 let other = MemberName::new(Role::Gateway, &check.gateway);
-                let setting = check.kind.file_setting_name();
                 if !wrong.contains(&other) {
                     self.warnings
-                        .push(format!("{id}: {other} refuses its {setting}"));
+                        .push(format!("{id}: {other} refuses its cluster.secret_file"));
                 }
             }
         }

@@ -78,7 +78,7 @@ impl IdempotencyKey {
             _ => None,
         };
         let purpose = json!([scoped, caller.rights, caller.scopes, secret]).to_string();
-        let mut roots = service.webhooks().sealing_keys()?;
+        let mut roots = service.webhooks().request_keys()?;
         roots.extend(secret.map(|_| SealingKey::PUBLIC));
         Ok(Self {
             requests: Arc::clone(service.requests()),

@@ -8,7 +8,9 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::records::{DEAD_LETTERS, RECEIVER_HEALTH, TENANT_WEBHOOKS, webhooks_of};
+use super::records::{
+    DEAD_LETTERS, DEFAULT_SECRETS, RECEIVER_HEALTH, TENANT_WEBHOOKS, default_secret_of, webhooks_of,
+};
 use super::sending::Letter;
 use super::{Webhooks, managed_tenant};
 use crate::commands::retrying;
@@ -49,13 +51,18 @@ fn key(tenant: &str, id: u64) -> TypedKey<DeadLetter> {
 }
 
 impl Webhooks {
-    /// Deletes the dead letters of a removed tenant, together with its webhooks.
+    /// Deletes the dead letters of a removed tenant, together with its webhooks and its secret.
     pub(crate) async fn delete_all_of(&self, tenant: &str) -> Result<(), Refusal> {
         let records = &self.records;
         retrying(|| async {
             let mut tx = records.begin([webhooks_of(tenant)]).await?;
             tx.write_all(records.deletion_writes(&TENANT_WEBHOOKS.with_prefix([&tenant]))?);
             tx.write_all(records.deletion_writes(&DEAD_LETTERS.with_prefix([&tenant]))?);
+            let secret = DEFAULT_SECRETS.key([&tenant]);
+            if records.get(&secret)?.is_some() {
+                tx.add_write_dependency(default_secret_of(tenant))?;
+                tx.delete(&secret);
+            }
             let health = RECEIVER_HEALTH.key([&tenant]);
             if records.get(&health)?.is_some() {
                 tx.delete(&health);

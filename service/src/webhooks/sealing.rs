@@ -1,8 +1,5 @@
-//! Encodes webhook signing secrets and encrypts them (ChaCha20-Poly1305) with a key that is kept
-//! outside the store.
-//!
-//! **Invariant**: the data directory keeps every key that this server has had, in a cluster or
-//! alone. A backup, or a start in the other mode, therefore opens everything that is stored.
+//! Encodes webhook signing secrets and encrypts them (ChaCha20-Poly1305), and reads the keys that a
+//! server has outside its store.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -17,112 +14,76 @@ use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, Nonce, UnboundKey};
 use crate::Refusal;
 use crate::access::{Secret, random_bytes};
 
-/// The file with the key that a single server has created.
+/// The file with the random key that this server has created.
 pub(crate) const KEY_FILE: &str = "webhooks.key";
-/// The file with the keys of the cluster's secrets, newest first.
+/// The file in which older gateways kept the keys of the cluster's secrets, newest first.
 pub(crate) const CLUSTER_KEYS_FILE: &str = "webhooks-cluster.keys";
-/// The key history in the store has older ones.
-const MAX_CLUSTER_KEYS: usize = 16;
 const PREFIX: &str = "whsec_";
 
 /// Where the keys come from.
 pub struct SealingKeySource {
     /// The data directory.
     pub directory: PathBuf,
-    /// The keys of the configured cluster secrets, with the current one first.
-    pub of_secrets: Vec<[u8; 32]>,
+    /// The webhook keys that older gateways derived from the configured cluster secrets. They only
+    /// open stored data.
+    pub old_webhook_keys: Vec<[u8; 32]>,
+    /// The keys of the configured cluster secrets for stored responses, with the current one first.
+    pub request_keys: Vec<[u8; 32]>,
     /// Whether this is a gateway.
     pub is_in_cluster: bool,
 }
 
 /// The keys that this server has without reading the store.
-pub(super) struct ConfiguredKeys {
-    source: SealingKeySource,
+pub(super) struct LocalKeys {
+    directory: PathBuf,
+    pub(super) is_in_cluster: bool,
+    /// See [`SealingKeySource::old_webhook_keys`].
+    pub(super) of_secrets: Vec<Key>,
+    /// See [`SealingKeySource::request_keys`].
+    pub(super) for_requests: Vec<Key>,
     /// The content of [`CLUSTER_KEYS_FILE`].
-    of_cluster: Vec<[u8; 32]>,
+    pub(super) of_cluster_file: Vec<Key>,
+    /// The content of [`KEY_FILE`] at the start.
+    pub(super) own_at_start: Option<Key>,
     /// The content of [`KEY_FILE`], once it exists.
-    of_file: Mutex<Option<[u8; 32]>>,
+    own: Mutex<Option<Key>>,
 }
 
-/// A key from which the cipher and the tenants' default secrets derive.
+/// A key from which a cipher and the keys of other features derive.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Key(pub(super) [u8; 32]);
 
-impl ConfiguredKeys {
+impl LocalKeys {
     pub(super) fn new(source: SealingKeySource) -> Self {
-        let path = source.directory.join(KEY_FILE);
-        checksummed::verify(&path);
-        let of_file = std::fs::read(path).ok().and_then(|it| it.try_into().ok());
+        let read = |name: &str| {
+            let path = source.directory.join(name);
+            checksummed::verify(&path);
+            std::fs::read(path).unwrap_or_default()
+        };
+        let keys = |all: &[[u8; 32]]| Vec::from_iter(all.iter().copied().map(Key));
+        let own = read(KEY_FILE).try_into().ok().map(Key);
         Self {
-            of_cluster: cluster_keys(&source),
-            of_file: Mutex::new(of_file),
-            source,
+            is_in_cluster: source.is_in_cluster,
+            of_secrets: keys(&source.old_webhook_keys),
+            for_requests: keys(&source.request_keys),
+            of_cluster_file: keys(read(CLUSTER_KEYS_FILE).as_chunks().0),
+            own_at_start: own,
+            own: Mutex::new(own),
+            directory: source.directory,
         }
     }
 
-    /// Whether new secrets can be sealed. Gateways without a secret have no key in common.
-    pub(super) fn exist(&self) -> bool {
-        !self.source.is_in_cluster || self.are_of_cluster()
+    /// Returns the key of this data directory, if it has one.
+    pub(super) fn own(&self) -> Option<Key> {
+        *self.own.lock()
     }
 
-    pub(super) fn are_of_cluster(&self) -> bool {
-        self.source.is_in_cluster && !self.source.of_secrets.is_empty()
-    }
-
-    /// Returns the key that this data directory got as a single server, if it has one.
-    pub(super) fn of_single_server(&self) -> Option<Key> {
-        self.of_file.lock().map(Key)
-    }
-
-    /// Returns the key that seals new secrets. A former gateway goes on with that of its cluster.
-    pub(super) fn current(&self) -> Result<Key, Refusal> {
-        if !self.exist() {
-            return Err(Refusal::invalid(
-                "a server with a broker needs cluster.secret_file for webhooks: set it to a file \
-                 with a random secret, the same on all members, and restart the server",
-            ));
-        }
-        if let Some(key) = self.of_cluster.first() {
-            return Ok(Key(*key));
-        }
-        let mut known = self.of_file.lock();
-        let key = known.map_or_else(|| kept_in(&self.source.directory), Ok);
+    /// Returns the key of this data directory, and creates it if necessary.
+    pub(super) fn own_or_new(&self) -> Result<Key, Refusal> {
+        let mut known = self.own.lock();
+        let key = known.map_or_else(|| kept_in(&self.directory).map(Key), Ok);
         let key = key.map_err(|error| Refusal::internal("keep webhooks.key", &error))?;
-        Ok(Key(*known.insert(key)))
-    }
-
-    /// Returns the current key and those of the other accepted secrets, but none that was retired.
-    pub(super) fn in_use(&self) -> Result<Vec<Key>, Refusal> {
-        match self.source.is_in_cluster {
-            true => Ok(self.source.of_secrets.iter().copied().map(Key).collect()),
-            false => Ok(vec![self.current()?]),
-        }
-    }
-
-    /// Returns at least one key. The current one comes first.
-    pub(super) fn all(&self) -> Result<Vec<Key>, Refusal> {
-        let mut all = Vec::from_iter(self.of_cluster.iter().copied().map(Key));
-        all.extend(self.of_single_server());
-        if all.is_empty() {
-            all.push(self.current()?);
-        }
-        if !self.source.is_in_cluster {
-            all.extend(self.source.of_secrets.iter().copied().map(Key));
-        }
-        Ok(all)
-    }
-
-    /// Validates and encrypts a signing secret.
-    pub(super) fn seal(&self, secret: &Secret) -> Result<String, Refusal> {
-        let bytes = secret
-            .0
-            .strip_prefix(PREFIX)
-            .and_then(|it| from_base64(it).ok());
-        let bytes = bytes.filter(|it| (24..=64).contains(&it.len()));
-        let bytes = bytes.ok_or_else(|| {
-            Refusal::invalid("the secret must be whsec_ followed by 24 to 64 bytes in base64")
-        })?;
-        Ok(self.current()?.seal(&bytes))
+        Ok(*known.insert(key))
     }
 }
 
@@ -145,7 +106,7 @@ impl Key {
         STANDARD.encode(&self.derived("fingerprint")[..9])
     }
 
-    /// Derives a tenant's default signing secret, which does not need to be stored.
+    /// Derives the default signing secret that a tenant had before such secrets were stored.
     pub(super) fn of_tenant(&self, tenant: &str) -> Vec<u8> {
         self.derived(&format!("tenant {tenant}")).to_vec()
     }
@@ -187,25 +148,14 @@ pub(super) fn spelled(bytes: &[u8]) -> Secret {
     Secret(format!("{PREFIX}{}", STANDARD.encode(bytes)))
 }
 
-/// Reads the keys of cluster secrets. A gateway first adds those of its configuration to the file.
-fn cluster_keys(source: &SealingKeySource) -> Vec<[u8; 32]> {
-    let path = source.directory.join(CLUSTER_KEYS_FILE);
-    checksummed::verify(&path);
-    let stored = std::fs::read(&path).unwrap_or_default();
-    let mut keys = Vec::<[u8; 32]>::new();
-    let configured = source.of_secrets.iter().filter(|_| source.is_in_cluster);
-    for key in configured.chain(stored.as_chunks::<32>().0) {
-        if keys.len() < MAX_CLUSTER_KEYS && !keys.contains(key) {
-            keys.push(*key);
-        }
-    }
-    if source.is_in_cluster
-        && keys.as_flattened() != stored.as_slice()
-        && let Err(error) = checksummed::write(&path, keys.as_flattened())
-    {
-        tracing::warn!(%error, "failed to save the webhook keys; backups will lack them");
-    }
-    keys
+/// Validates a signing secret, and returns its bytes.
+pub(super) fn parsed(secret: &Secret) -> Result<Vec<u8>, Refusal> {
+    let encoded = secret.0.strip_prefix(PREFIX);
+    let bytes = encoded.and_then(|encoded| from_base64(encoded).ok());
+    let bytes = bytes.filter(|bytes| (24..=64).contains(&bytes.len()));
+    bytes.ok_or_else(|| {
+        Refusal::invalid("the secret must be whsec_ followed by 24 to 64 bytes in base64")
+    })
 }
 
 fn kept_in(dir: &Path) -> io::Result<[u8; 32]> {

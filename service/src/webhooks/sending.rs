@@ -85,12 +85,18 @@ impl Webhooks {
             None => found.submission.extras.webhook.take().map(|it| *it),
         };
         let webhook = webhook.ok_or(SendError::Gone)?;
-        let secret = self.signing_secret(tenant, &webhook)?;
+        let secret = match &webhook.sealed {
+            Some(sealed) => self.unseal(sealed)?,
+            None => self
+                .open_default_secret(tenant)
+                .await?
+                .ok_or(SendError::Key)?,
+        };
         if message.event == Stage::Accepted {
             found.state = SubmissionState::Queued;
         }
         let body = self.body(service, found, &webhook).await?.to_string();
-        let request = request(message, &webhook, secret, body).map_err(ureq::Error::from)?;
+        let request = request(message, &webhook, &secret, body).map_err(ureq::Error::from)?;
         let agent = self.settings.agent().clone();
         let sent = supervision::blocking(move || outcome(agent.run(request)?)).await;
         let sent = sent.map_err(|error| Refusal::internal("send a webhook", &error))?;
@@ -107,21 +113,7 @@ impl Webhooks {
     }
 
     fn unseal(&self, sealed: &str) -> Result<Vec<u8>, SendError> {
-        let opened = self.keyring().ok().and_then(|it| it.open(sealed));
-        opened.ok_or(SendError::Key)
-    }
-
-    fn signing_secret(
-        &self,
-        tenant: &str,
-        webhook: &Webhook,
-    ) -> Result<Option<Vec<u8>>, SendError> {
-        let has_key = || self.settings.keys.current().is_ok();
-        Ok(match (&webhook.sealed, webhook.form) {
-            (Some(sealed), _) => Some(self.unseal(sealed)?),
-            (None, PayloadFormat::Judge0) if !has_key() => None,
-            (None, _) => Some(self.keyring()?.of_tenant(tenant)),
-        })
+        self.open(sealed)?.ok_or(SendError::Key)
     }
 
     async fn body(
@@ -219,7 +211,7 @@ fn outcome(mut response: ureq::http::Response<ureq::Body>) -> Result<(), SendErr
 fn request(
     message: &Letter,
     webhook: &Webhook,
-    secret: Option<Vec<u8>>,
+    secret: &[u8],
     body: String,
 ) -> ureq::http::Result<ureq::http::Request<String>> {
     let id = format!(
@@ -239,23 +231,19 @@ fn request(
     } else {
         "POST"
     };
-    let mut request = ureq::http::Request::builder()
+    let key = hmac::Key::new(hmac::HMAC_SHA256, secret);
+    let signature = hmac::sign(&key, format!("{id}.{now}.{body}").as_bytes());
+    ureq::http::Request::builder()
         .method(method)
         .uri(&webhook.url)
         .header("Content-Type", "application/json")
         .header("webhook-id", &id)
-        .header("webhook-timestamp", now);
-    if let Some(secret) = secret {
-        let signature = hmac::sign(
-            &hmac::Key::new(hmac::HMAC_SHA256, &secret),
-            format!("{id}.{now}.{body}").as_bytes(),
-        );
-        request = request.header(
+        .header("webhook-timestamp", now)
+        .header(
             "webhook-signature",
             format!("v1,{}", STANDARD.encode(signature)),
-        );
-    }
-    request.body(body)
+        )
+        .body(body)
 }
 
 impl WebhookSettings {

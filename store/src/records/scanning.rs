@@ -5,7 +5,6 @@ use serde::de::DeserializeOwned;
 
 use super::{RecordError, Records, value};
 use crate::StoreError;
-use crate::database::Database;
 use crate::database::tables::Table;
 use crate::schema::codec::decode_among;
 use crate::schema::keys;
@@ -24,17 +23,6 @@ pub enum ScanOrder {
 }
 
 impl Records {
-    /// Whether any commit has been applied.
-    ///
-    /// # Errors
-    /// [`RecordError`] when the store cannot be read.
-    pub fn has_commits(&self) -> Result<bool, RecordError> {
-        let prefix = keys::record(judging::records::REVISION, "");
-        let first = |db: &Database| db.prefix(Table::Records, &prefix).next().transpose();
-        let first = self.store().shared.with(first).map_err(RecordError::Read)?;
-        Ok(first.is_some())
-    }
-
     /// Yields the keys and values that a prefix selects, beginning behind the key `after`.
     pub fn scan<T: DeserializeOwned>(
         &self,

@@ -33,6 +33,7 @@ GET /api/v1/runs/{id}                                404  404  200  404  200  20
 GET /api/v1/webhooks                                 401  403  403  403  403  200  200  403  200
 POST /api/v1/webhooks                                401  403  403  403  403  400  400  403  400
 GET /api/v1/webhooks/secret                          401  403  403  403  403  200  200  403  200
+POST /api/v1/webhooks/secret/renew                   401  403  403  403  403  200  200  403  200
 GET /api/v1/webhooks/callbacks                       401  403  403  403  200  200  200  200  200
 GET /api/v1/webhooks/dead-letters                    401  403  403  403  200  200  200  200  200
 POST /api/v1/webhooks/dead-letters/{id}/resend       401  403  403  403  404  404  404  403  404

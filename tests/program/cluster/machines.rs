@@ -378,7 +378,7 @@ fn unreachable_listeners_are_reported_and_judging_survives_a_move_to_tls() {
         // This address is from the steps for one machine. At g1, it leads to g1.
         at_g2.configure("cluster.listen = '127.0.0.1:8081'");
         let mut g2 = at_g2.start(&fixture);
-        let loopback = "gateway g2: g1, j1 cannot reach its listener at http://127.0.0.1:8081 \
+        let loopback = "gateway g2: g1, j1 cannot reach its listener at https://127.0.0.1:8081 \
                         (gateway g1 answers at that address)";
         operator.sees(&g1, 3, &[loopback]);
         let warnings = operator.upload(&g1, "unconfirmed").to_string();
@@ -388,7 +388,7 @@ fn unreachable_listeners_are_reported_and_judging_survives_a_move_to_tls() {
         operator.sees(&g2, 3, &[]);
 
         at_j1.host.block(&at_g2.host);
-        let blocked = "gateway g2: j1 cannot reach its listener at http://192.0.2.12:8081";
+        let blocked = "gateway g2: j1 cannot reach its listener at https://192.0.2.12:8081";
         operator.sees(&g1, 3, &[blocked]);
         operator.works_across([&g2, &g2], "from-the-other-gateway");
         at_j1.host.unblock(&at_g2.host);

@@ -38,6 +38,7 @@ GET /api/v1/runs/{id}
 GET /api/v1/webhooks
 POST /api/v1/webhooks
 GET /api/v1/webhooks/secret
+POST /api/v1/webhooks/secret/renew
 GET /api/v1/webhooks/callbacks
 GET /api/v1/webhooks/dead-letters
 POST /api/v1/webhooks/dead-letters/{id}/resend

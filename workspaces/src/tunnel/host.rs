@@ -7,8 +7,7 @@ use std::time::Duration;
 
 use futures_util::stream::{BoxStream, FuturesUnordered, StreamExt};
 use hyper::header::{AUTHORIZATION, HeaderValue};
-use rustls::RootCertStore;
-use rustls::pki_types::CertificateDer;
+use rustls::ClientConfig;
 use tokio::io::AsyncWriteExt;
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
@@ -18,18 +17,16 @@ use tokio_tungstenite::tungstenite::client::IntoClientRequest;
 use super::{Call, HEARTBEAT_INTERVAL, Stream, drive, receive, send};
 use crate::link::{Link, TerminalInput};
 
-/// Maintains a tunnel to `path` on each of the `gateways`. One with TLS needs a certificate from
-/// the `authorities`. Never returns.
+/// Maintains a tunnel to `path` on each of the `gateways`, whose certificates `tls` must trust.
+/// Never returns.
 pub async fn maintain_gateway_tunnels(
     host: Arc<dyn Link>,
     gateways: watch::Receiver<Vec<String>>,
     path: String,
     credentials: HeaderValue,
-    authorities: Vec<CertificateDer<'static>>,
+    tls: Arc<ClientConfig>,
 ) {
-    let mut roots = RootCertStore::empty();
-    roots.add_parsable_certificates(authorities);
-    let tls = &Arc::new(store::tls::client(roots));
+    let tls = &tls;
     let mut open = FuturesUnordered::new();
     let mut called = HashSet::new();
     let mut failing = HashSet::new();
@@ -38,19 +35,11 @@ pub async fn maintain_gateway_tunnels(
     let path = &path;
     let credentials = &credentials;
     let call = |gateway: String| async move {
-        (
-            serve(
-                host,
-                format!(
-                    "{}{path}",
-                    gateway.trim_end_matches('/').replacen("http", "ws", 1)
-                ),
-                credentials,
-                Connector::Rustls(Arc::clone(tls)),
-            )
-            .await,
-            gateway,
-        )
+        // The credentials are never sent without TLS.
+        let address = gateway.split_once("://").map_or("", |(_, address)| address);
+        let url = format!("wss://{address}{path}");
+        let end = serve(host, url, credentials, Connector::Rustls(Arc::clone(tls))).await;
+        (end, gateway)
     };
     loop {
         tokio::select! {

@@ -230,6 +230,7 @@ impl World {
         for other in &self.gateways {
             let known = KnownGateway {
                 url: None,
+                fingerprint: None,
                 stopped: None,
                 silent: other.mode != Mode::Gateway,
             };

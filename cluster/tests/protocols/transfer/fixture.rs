@@ -4,17 +4,28 @@
 use std::collections::HashMap;
 use std::fs;
 use std::io::{BufRead, BufReader, Read, Write};
-use std::net::{TcpListener, TcpStream};
+use std::net::TcpListener;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Barrier};
+use std::sync::{Arc, Barrier, LazyLock};
 use std::time::Duration;
 
-use cluster::transfer::{FileStream, ManifestStream, Secret, TransferClient, TransferConfig, wire};
+use cluster::transfer::{
+    FileStream, ListenerCertificate, ManifestStream, Secret, TransferClient, TransferConfig,
+    TrustedListeners, wire,
+};
 use judging::ids::{ContentHash, ProblemId};
 use judging::packages;
+use rustls::{ServerConnection, StreamOwned};
 use tokio::sync::watch;
 
 pub(crate) const SECRET: &str = "a-secret-of-many-letters";
+
+/// The certificate of the mock gateways, which the judgehost trusts.
+static CERTIFICATE: LazyLock<ListenerCertificate> = LazyLock::new(new_certificate);
+
+pub(crate) fn new_certificate() -> ListenerCertificate {
+    ListenerCertificate::open(tempfile::tempdir().unwrap().path()).unwrap()
+}
 
 /// A mock gateway's response to a request.
 #[derive(Clone)]
@@ -41,6 +52,14 @@ pub(crate) struct Gateway {
 
 impl Gateway {
     pub(crate) fn start(responses: HashMap<String, MockResponse>) -> Self {
+        Self::with_certificate(&CERTIFICATE, responses)
+    }
+
+    pub(crate) fn with_certificate(
+        certificate: &ListenerCertificate,
+        responses: HashMap<String, MockResponse>,
+    ) -> Self {
+        let config = Arc::new(certificate.server_config());
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());
         let asked = Arc::new(AtomicUsize::new(0));
@@ -49,7 +68,9 @@ impl Gateway {
             for stream in listener.incoming() {
                 let responses = responses.clone();
                 let counter = Arc::clone(&counter);
-                std::thread::spawn(move || serve(&stream.unwrap(), &responses, &counter));
+                let tls = ServerConnection::new(Arc::clone(&config)).unwrap();
+                let stream = StreamOwned::new(tls, stream.unwrap());
+                std::thread::spawn(move || serve(stream, &responses, &counter));
             }
         });
         Self { url, asked }
@@ -66,8 +87,12 @@ impl Gateway {
 }
 
 /// Serves one request per connection. A client that disconnects is not an error.
-fn serve(mut stream: &TcpStream, responses: &HashMap<String, MockResponse>, asked: &AtomicUsize) {
-    let mut reader = BufReader::new(stream);
+fn serve(
+    mut stream: impl Read + Write,
+    responses: &HashMap<String, MockResponse>,
+    asked: &AtomicUsize,
+) {
+    let mut reader = BufReader::new(&mut stream);
     let mut lines = reader.by_ref().lines().map_while(Result::ok);
     let Some(first) = lines.next() else { return };
     let headers: Vec<String> = lines.take_while(|line| !line.is_empty()).collect();
@@ -111,7 +136,8 @@ fn send(stream: &mut impl Write, response: MockResponse) -> std::io::Result<()> 
                 stream,
                 "HTTP/1.1 {status} X\r\nconnection: close\r\n{headers}content-length: {length}\r\n\r\n"
             )?;
-            stream.write_all(&body)
+            stream.write_all(&body)?;
+            stream.flush()
         }
         MockResponse::Half(headers, body) => send_half(stream, &header_lines(&headers), &body),
         MockResponse::Stalled(body) => {
@@ -165,12 +191,16 @@ pub(crate) fn whole(body: Vec<u8>) -> MockResponse {
 pub(crate) struct Fixture {
     pub(crate) dir: tempfile::TempDir,
     pub(crate) gateways: watch::Sender<Vec<String>>,
+    pub(crate) listeners: TrustedListeners,
 }
 
 impl Fixture {
     pub(crate) fn new(gateways: &[&Gateway]) -> Self {
         let urls = gateways.iter().map(|gateway| gateway.url.clone()).collect();
+        let listeners = TrustedListeners::default();
+        listeners.set("mock", vec![CERTIFICATE.fingerprint().to_owned()]);
         Self {
+            listeners,
             dir: tempfile::tempdir().unwrap(),
             gateways: watch::channel(urls).0,
         }
@@ -180,7 +210,7 @@ impl Fixture {
         let secret = Secret::parse(SECRET, "a test").unwrap();
         let mut config = TransferConfig::new(
             self.gateways.subscribe(),
-            secret,
+            secret.trusting(self.listeners.clone()),
             self.dir.path().join("cache"),
         );
         config.stalled = Duration::from_secs(2);

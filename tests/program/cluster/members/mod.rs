@@ -59,4 +59,5 @@ mod unsent_verdicts;
 mod uploads;
 mod versions;
 mod watchers;
+mod webhook_secrets;
 mod workspaces;

@@ -130,28 +130,22 @@ fn a_drain_lasts_until_it_is_resumed_and_only_an_absent_gateway_is_removed() {
 #[test]
 fn wrong_secrets_and_duplicate_names_are_reported_and_harm_no_submission() {
     let fixture = Fixture::new();
-    let with_secret = |role, name: &str, setting: &str| {
+    let with_secret = |role, name: &str| {
         let file = fixture.dir.join(format!("{name}.secret"));
         std::fs::write(&file, format!("a-secret-that-only-{name}-has")).unwrap();
         fixture.start(
             fixture
                 .member(role, name)
-                .set(&format!("{setting}={}", file.display())),
+                .set(&format!("cluster.secret_file={}", file.display())),
         )
     };
-    let gateway = with_secret("gateway", "g1", "cluster.gateway_secret_file");
-    gateway.ready();
+    let gateway = fixture.gateway("g1");
     let queued = fixture.submit(&Program::right("queued")).id;
-    let wrong = [
-        ("judgehost", "j2", "cluster.secret_file"),
-        ("gateway", "g2", "cluster.secret_file"),
-        ("gateway", "g3", "cluster.gateway_secret_file"),
-    ]
-    .map(|(role, name, setting)| {
-        let member = with_secret(role, name, setting);
-        let advice = format!("correct {setting}");
-        fails_readiness(&member, &advice);
-        member.logs(&advice, WAIT_TIMEOUT);
+    let wrong = [("judgehost", "j2"), ("gateway", "g2")].map(|(role, name)| {
+        let member = with_secret(role, name);
+        let advice = "correct cluster.secret_file";
+        fails_readiness(&member, advice);
+        member.logs(advice, WAIT_TIMEOUT);
         shows(&gateway, &format!("{role} {name}: the "));
         becomes(&gateway, name, "state", "unready");
         member

@@ -91,7 +91,7 @@ fn the_stopped_cluster_of_commit_36b35bad_gives_each_waiting_submission_one_verd
 }
 
 /// Unpacks the members' data, and replaces the fixture's secret with theirs.
-fn unpack(name: &str, dir: &Path) {
+pub(super) fn unpack(name: &str, dir: &Path) {
     let released = Path::new(env!("CARGO_MANIFEST_DIR")).join("testdata/released");
     let unpacked = Command::new("tar")
         .arg("-xzf")
@@ -101,7 +101,7 @@ fn unpack(name: &str, dir: &Path) {
     assert!(unpacked.unwrap().success());
 }
 
-fn read_json<T: DeserializeOwned>(path: &Path) -> T {
+pub(super) fn read_json<T: DeserializeOwned>(path: &Path) -> T {
     serde_json::from_slice(&std::fs::read(path).unwrap()).unwrap()
 }
 

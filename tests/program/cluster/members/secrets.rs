@@ -6,6 +6,7 @@ use std::process::{Command, Stdio};
 use lapin::types::FieldTable;
 use serde_json::{Value, json};
 
+use super::tls::ask_listener;
 use crate::cluster::fixture::member::Member;
 use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
 use crate::common::people::{Caller, admin, gavel};
@@ -49,14 +50,8 @@ fn errors(url: &str, operator: &Caller) -> String {
 
 /// Returns the response to a request for a snapshot with the credentials of a judgehost.
 fn snapshot(fixture: &Fixture, server: &Member, operator: &Caller) -> String {
-    let system = operator.get(server.url(), "system").json();
-    let url = system["cluster"]["members"][0]["url"].as_str().unwrap();
     let secret = std::fs::read_to_string(fixture.dir.join("secret")).unwrap();
-    let agent = crate::cluster::fixture::client::agent_with_timeout(WAIT_TIMEOUT);
-    let asked = agent
-        .get(format!("{url}/cluster/v1/snapshot"))
-        .header("authorization", format!("Bearer {secret}"));
-    String::from_utf8_lossy(&asked.call().unwrap().body_mut().read_to_vec().unwrap()).into_owned()
+    ask_listener(server, operator, &secret, "snapshot").1
 }
 
 /// Returns the process list while a client command uses the API key.

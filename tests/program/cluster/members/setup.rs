@@ -6,11 +6,12 @@ use serde_json::{Value, json};
 
 use super::looks::{get, system};
 use crate::cluster::fixture::clock::Clock;
-use crate::cluster::fixture::member::Member;
-use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
+use crate::cluster::fixture::member::{Member, Start};
+use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, verdict};
 use crate::common::http::post;
-use crate::common::people::gavel;
+use crate::common::people::{Caller, gavel};
 use crate::common::process::command;
+use crate::common::receiver::{OK, Receiver};
 use crate::common::waiting::within;
 
 fn warnings(gateway: &Member) -> Value {
@@ -38,7 +39,7 @@ fn a_gateway_does_not_announce_a_wildcard_address() {
     for (setting, advice) in [
         (
             "cluster.listen=0.0.0.0:8081",
-            "set cluster.advertise to http://HOST:8081",
+            "set cluster.advertise to https://HOST:8081",
         ),
         (
             "cluster.listen=[::]:0",
@@ -58,6 +59,44 @@ fn a_gateway_does_not_announce_a_wildcard_address() {
             "{message}"
         );
     }
+}
+
+/// Returns the options of a member that has no setting of `[cluster]`.
+fn without_settings(fixture: &Fixture, role: &'static str, name: &str) -> Start {
+    let mut start = fixture.member(role, name);
+    let pairs = start.arguments.chunks(2);
+    let kept = pairs.filter(|pair| !pair[1].starts_with("cluster."));
+    start.arguments = kept.flatten().cloned().collect();
+    start
+}
+
+#[test]
+fn only_a_sole_gateway_that_judges_starts_without_a_listener() {
+    let fixture = Fixture::new();
+    let idle = without_settings(&fixture, "serve", "s0").set("pools.judging=false");
+    for start in [without_settings(&fixture, "gateway", "g1"), idle] {
+        let log = start.expect_failure();
+        assert!(log.contains("cluster.listen (default;"), "{log}");
+    }
+
+    let start = without_settings(&fixture, "serve", "s1");
+    let server = fixture.start(start.set("webhooks.allow=127.0.0.1"));
+    server.ready();
+    let testcases = json!([{"input": "1\n", "output": "0\n"}]);
+    let problem = json!({"id": "new", "timeLimitMs": 5000, "testcases": testcases});
+    let created = post(server.url(), "/api/v1/problems", &problem, &[]);
+    assert_eq!(created.status, 201, "{created:?}");
+    let receiver = Receiver::with(OK);
+    let order = json!({"problem": "new", "webhook": {"url": receiver.url()}});
+    let id = Caller::default().submit(server.url(), &order);
+    assert_eq!(verdict(&server, &id, WAIT_TIMEOUT), "AC");
+    let secret = get(&server, "/api/v1/webhooks/secret").json()["secret"].take();
+    assert!(receiver.wait_for_requests(OK, 1)[0].is_signed_with(secret.as_str().unwrap()));
+    reports_nothing(&server);
+
+    let log = without_settings(&fixture, "serve", "s2").expect_failure();
+    assert!(log.contains("gateway s1 could not fetch"), "{log}");
+    assert!(server.is_ready());
 }
 
 #[test]
@@ -85,7 +124,7 @@ fn gateway_with_a_wrong_advertised_url_is_reported_and_confirms_no_upload() {
 
     // This port takes connections and never answers, like an address behind a firewall.
     let silent = TcpListener::bind("127.0.0.1:0").unwrap();
-    let url = format!("http://{}", silent.local_addr().unwrap());
+    let url = format!("https://{}", silent.local_addr().unwrap());
     assert!(second.terminate(WAIT_TIMEOUT).success());
     let mut second = start(&url);
     let warning = format!("gateway g2: g1 cannot reach its listener at {url}");

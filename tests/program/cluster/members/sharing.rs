@@ -17,7 +17,6 @@ use crate::common::tasks::panic_after_start;
 use crate::common::waiting::within;
 
 const ALLOW: &str = "webhooks.allow=127.0.0.1";
-const RESEALED: &str = "the webhook keys are sealed with the current secret";
 
 fn default_secret(url: &str) -> Value {
     get(url, "/api/v1/webhooks/secret").json()["secret"].take()
@@ -46,7 +45,6 @@ fn assert_signed(url: &str, webhooks: &[(Receiver, String)]) {
 fn gateway(fixture: &Fixture, name: &str, setting: &str) -> Member {
     let gateway = fixture.start(fixture.member("gateway", name).set(setting));
     gateway.ready();
-    gateway.logs(RESEALED, WAIT_TIMEOUT);
     gateway
 }
 
@@ -79,7 +77,14 @@ fn webhook_secrets_survive_moves_between_server_and_cluster_until_renewed() {
     assert_signed(server.url(), &webhooks);
     assert_eq!(default_secret(server.url()), default);
 
-    let third = gateway(&fixture, "g3", "cluster.renew_webhook_secrets=true");
+    let third = gateway(&fixture, "g3", ALLOW);
+    let renewed = post(
+        third.url(),
+        "/api/v1/webhooks/secret/renew",
+        &json!({}),
+        &[],
+    );
+    assert_eq!(default_secret(second.url()), renewed.json()["secret"]);
     assert_ne!(default_secret(second.url()), default);
     assert_eq!(default_secret(second.url()), default_secret(third.url()));
 }

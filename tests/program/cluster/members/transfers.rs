@@ -4,12 +4,13 @@ use std::fs;
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::time::{Duration, Instant};
 
-use cluster::transfer::{Secret, TransferClient, TransferConfig};
+use cluster::transfer::{Secret, TransferClient, TransferConfig, TrustedListeners};
 use judging::ids::ContentHash;
 use rustix::process::Signal;
 use serde_json::{Value, json};
 use tokio::sync::watch;
 
+use super::tls::announced_listener;
 use crate::cluster::fixture::client::{self, Program};
 use crate::cluster::fixture::member::Member;
 use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, verdict};
@@ -24,17 +25,11 @@ const LARGE: usize = 1_000_000;
 
 /// Returns the settings of a transfer client with its own cache.
 pub(super) fn client_config(fixture: &Fixture, name: &str, gateways: &[&Member]) -> TransferConfig {
-    let listener = |gateway: &&Member| {
-        gateway.logs("packages are served", WAIT_TIMEOUT);
-        let log = gateway.log();
-        let line = log.lines().find(|it| it.contains("packages are served"));
-        let (_, rest) = line.unwrap().split_once("http://127.0.0.1:").unwrap();
-        let port = String::from_iter(rest.chars().take_while(char::is_ascii_digit));
-        format!("http://127.0.0.1:{port}")
-    };
-    let urls = watch::channel(gateways.iter().map(listener).collect()).1;
+    let listeners = TrustedListeners::default();
+    let url = |gateway: &&Member| announced_listener(gateway, &Caller::default(), &listeners);
+    let urls = watch::channel(gateways.iter().map(url).collect()).1;
     let secret = Secret::from_file(&fixture.dir.join("secret")).unwrap();
-    TransferConfig::new(urls, secret, fixture.dir.join(name))
+    TransferConfig::new(urls, secret.trusting(listeners), fixture.dir.join(name))
 }
 
 /// Writes the problem `big` below `dir`. Its first testcase has a wrong answer.

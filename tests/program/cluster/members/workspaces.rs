@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 use crate::cluster::fixture::member::Member;
 use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
 use crate::common::http::{ask, delete, get, post};
+use crate::common::receiver::Receiver;
 use crate::common::waiting::within;
 use crate::common::workspaces::{ALL, TerminalClient, make, visit, when};
 
@@ -14,7 +15,8 @@ fn workspaces_are_reachable_from_any_gateway_and_end_with_their_judgehost() {
     let fixture = Fixture::new();
     let mut gateways = ["g1", "g2"].map(|name| fixture.gateway(name));
     // No host can reach this gateway, so it knows workspaces only from their records.
-    let apart = gateway_without_listener(&fixture);
+    let closed = Receiver::down();
+    let apart = unreachable_gateway(&fixture, &closed);
     post(gateways[0].url(), ALL, &json!({}), &[]).refused(503, "workspaces_unavailable");
     let mut hosts = ["j1", "j2"].map(|name| {
         let start = fixture.member("judgehost", name);
@@ -182,15 +184,10 @@ fn one_key_creates_one_workspace(gateways: &[Member; 2]) {
     assert_eq!(delete(gateways[0].url(), &path).status, 200);
 }
 
-fn gateway_without_listener(fixture: &Fixture) -> Member {
-    let mut apart = fixture.member("gateway", "g3");
-    let listener = apart
-        .arguments
-        .iter()
-        .position(|it| it.starts_with("cluster.listen="))
-        .unwrap();
-    apart.arguments.drain(listener - 1..=listener);
-    let apart = fixture.start(apart);
+/// Starts a gateway that announces the address of `closed`.
+fn unreachable_gateway(fixture: &Fixture, closed: &Receiver) -> Member {
+    let advertise = format!("cluster.advertise={}", closed.url());
+    let apart = fixture.start(fixture.member("gateway", "g3").set(&advertise));
     apart.ready();
     apart
 }
