@@ -53,7 +53,7 @@ declare -A ALIASES=(
 
 # The shards that one kind of code concerns. paths.txt writes them with `@`.
 declare -A SHARD_GROUPS=(
-  [clusters]=cluster,gateway,matrix-1,matrix-2,matrix-3,matrix-4,kubernetes,services,release
+  [clusters]=cluster,gateway,matrix-1,matrix-2,matrix-3,matrix-4,matrix-5,matrix-6,kubernetes,services,release
   [server]=cluster,gateway,matrix-2,matrix-3,workspaces,services
   [backends]=docker,runc,qemu-1,qemu-2,qemu-3,restricted,builders
   [languages]=toolchains,languages,conda-forge,debian-13,debian-13-common,debian-13-rare,jury

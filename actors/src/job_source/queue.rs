@@ -76,7 +76,7 @@ pub(super) struct Queue {
     /// The sequence number up to which the event log has been read.
     pub(super) cursor: u64,
     choice: WeightedRoundRobin,
-    /// By class, with a lane for each pool.
+    /// By class.
     turns: [TurnQueue<Waiting, 3>; 3],
     restarts: Restarts,
     trials: Trials,

@@ -35,23 +35,23 @@ impl TurnOwner {
     }
 }
 
-/// Jobs in the order of their turns. Each is in one of `LANES` lanes, such as one for each pool.
-/// Turns are numbered across the lanes, so lanes that are served together behave like one.
+/// Jobs in the order of their turns. Each is for one of `POOLS` pools. Turns are numbered across
+/// the pools, so those that are served together behave like one queue.
 #[derive(Clone, Debug)]
-pub struct TurnQueue<T, const LANES: usize = 1> {
+pub struct TurnQueue<T, const POOLS: usize = 1> {
     shares: Shares<TenantId>,
-    lanes: [Lane<T>; LANES],
+    pools: [PoolQueue<T>; POOLS],
 }
 
 #[derive(Clone, Debug)]
-struct Lane<T> {
+struct PoolQueue<T> {
     tickets: BTreeMap<Turn, Ticket<T>>,
     /// For each tenant, the jobs that go first and the others. Their total equals the number of
     /// the tenant's tickets.
     tenants: HashMap<TenantId, [PartyQueue<T>; 2]>,
 }
 
-/// A place in a lane.
+/// A place in the queue.
 #[derive(Clone, Debug)]
 enum Ticket<T> {
     /// A turn for any job of this tenant.
@@ -67,68 +67,68 @@ struct PartyQueue<T> {
     jobs: BTreeMap<Turn, T>,
 }
 
-impl<T, const LANES: usize> Default for TurnQueue<T, LANES> {
+impl<T, const POOLS: usize> Default for TurnQueue<T, POOLS> {
     fn default() -> Self {
-        let empty_lane = |_| Lane {
+        let empty_pool = |_| PoolQueue {
             tickets: BTreeMap::new(),
             tenants: HashMap::new(),
         };
         Self {
             shares: Shares::default(),
-            lanes: std::array::from_fn(empty_lane),
+            pools: std::array::from_fn(empty_pool),
         }
     }
 }
 
-impl<T, const LANES: usize> TurnQueue<T, LANES> {
+impl<T, const POOLS: usize> TurnQueue<T, POOLS> {
     /// Adds a job in its owner's turn.
-    pub fn push(&mut self, lane: usize, owner: &TurnOwner, job: T) {
-        let waiting = self.lanes.iter().map(|lane| lane.tickets.len()).sum();
+    pub fn push(&mut self, pool: usize, owner: &TurnOwner, job: T) {
+        let waiting = self.pools.iter().map(|pool| pool.tickets.len()).sum();
         let turn = self.shares.arrive(&owner.tenant, waiting);
-        let lane = &mut self.lanes[lane];
-        lane.tickets
+        let pool = &mut self.pools[pool];
+        pool.tickets
             .insert(turn, Ticket::Tenant(owner.tenant.clone()));
-        let queues = lane.tenants.entry(owner.tenant.clone()).or_default();
+        let queues = pool.tenants.entry(owner.tenant.clone()).or_default();
         queues[usize::from(!owner.goes_first)].push(&owner.party, job);
     }
 
     /// Adds a job before all that wait for their turn.
-    pub(super) fn push_first(&mut self, lane: usize, job: T) {
+    pub(super) fn push_first(&mut self, pool: usize, job: T) {
         let turn = self.shares.before_all();
-        self.lanes[lane].tickets.insert(turn, Ticket::Job(job));
+        self.pools[pool].tickets.insert(turn, Ticket::Job(job));
     }
 
     /// Adds a job after all others.
-    pub(super) fn push_last(&mut self, lane: usize, job: T) {
+    pub(super) fn push_last(&mut self, pool: usize, job: T) {
         let turn = self.shares.behind_all();
-        self.lanes[lane].tickets.insert(turn, Ticket::Job(job));
+        self.pools[pool].tickets.insert(turn, Ticket::Job(job));
     }
 
-    /// Takes the next job of these lanes. Jobs before it that are no longer wanted are dropped.
-    pub fn pop(&mut self, lanes: &[usize], is_wanted: impl Fn(&T) -> bool) -> Option<T> {
+    /// Takes the next job of these pools. Jobs before it that are no longer wanted are dropped.
+    pub fn pop(&mut self, pools: &[usize], is_wanted: impl Fn(&T) -> bool) -> Option<T> {
         loop {
-            let fronts = lanes.iter().filter_map(|lane| {
-                let (turn, _) = self.lanes[*lane].tickets.first_key_value()?;
-                Some((*turn, *lane))
+            let fronts = pools.iter().filter_map(|pool| {
+                let (turn, _) = self.pools[*pool].tickets.first_key_value()?;
+                Some((*turn, *pool))
             });
-            let (turn, lane) = fronts.min()?;
-            if let Some(job) = self.lanes[lane].pop().filter(&is_wanted) {
+            let (turn, pool) = fronts.min()?;
+            if let Some(job) = self.pools[pool].pop().filter(&is_wanted) {
                 self.shares.served(turn);
                 return Some(job);
             }
         }
     }
 
-    /// Returns the jobs of a lane in the order in which they are taken if no others arrive.
-    pub fn upcoming(&self, lane: usize) -> impl Iterator<Item = &T> {
-        let lane = &self.lanes[lane];
+    /// Returns the jobs of a pool in the order in which they are taken if no others arrive.
+    pub fn upcoming(&self, pool: usize) -> impl Iterator<Item = &T> {
+        let pool = &self.pools[pool];
         let mut remaining = HashMap::new();
-        lane.tickets
+        pool.tickets
             .values()
             .filter_map(move |ticket| match ticket {
                 Ticket::Job(job) => Some(job),
                 Ticket::Tenant(tenant) => {
-                    let [first, others] = lane.tenants.get(tenant)?;
+                    let [first, others] = pool.tenants.get(tenant)?;
                     let jobs = || first.jobs.values().chain(others.jobs.values());
                     remaining.entry(tenant).or_insert_with(jobs).next()
                 }
@@ -136,7 +136,7 @@ impl<T, const LANES: usize> TurnQueue<T, LANES> {
     }
 }
 
-impl<T> Lane<T> {
+impl<T> PoolQueue<T> {
     /// Uses the first ticket.
     fn pop(&mut self) -> Option<T> {
         let tenant = match self.tickets.pop_first()? {
@@ -191,7 +191,7 @@ mod tests {
         }
         assert_eq!(Vec::from_iter(queue.upcoming(0).copied()), expected);
         assert_eq!(added.map(|_| queue.pop(&[0], |_| true).unwrap()), expected);
-        assert!(queue.lanes[0].tenants.is_empty());
+        assert!(queue.pools[0].tenants.is_empty());
     }
 
     #[test]

@@ -43,7 +43,7 @@ impl MessageType {
         let is_given = |field: &str| !matches!(opened.body.get(field), None | Some(Value::Null));
         let has_input = INPUT_FIELDS.into_iter().any(is_given);
         let has_problem = PROBLEM_FIELDS.into_iter().any(is_given);
-        // A run may name a problem too. That needs a type, except in a value, which cannot have one.
+        // A run may name a problem too. It then needs a type, unless it is a value, which has none.
         match (has_input, has_problem) {
             (true, false) => Self::Run,
             (true, true) if amqp_value::is_encoded(incoming) => Self::Run,

@@ -180,7 +180,7 @@ impl Machine {
         entry.cloned().unwrap_or_default()
     }
 
-    /// Waits until the API, the command and the member's own probe give one reason for its sickness.
+    /// Waits until the API, the command and the member's probe give one reason for its sickness.
     #[track_caller]
     pub(super) fn sees_sick(&self, sick: &Self, cause: &str) {
         let name = &sick.start.name;
@@ -220,7 +220,7 @@ impl Machine {
         String::from_utf8(output.stdout).unwrap()
     }
 
-    /// Waits until this gateway shows the expected verdicts. Returns the longest wait since `fault`.
+    /// Waits for the expected verdicts at this gateway. Returns the longest wait since `fault`.
     #[track_caller]
     pub(super) fn longest_wait(&self, fault: Instant, affected: &[Affected]) -> Duration {
         let mut waiting = Vec::from_iter(affected);
