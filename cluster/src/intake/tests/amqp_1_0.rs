@@ -90,7 +90,7 @@ fn replies_go_to_temporary_queues_and_to_addresses() {
     };
     for name in [
         "client.gen-JzTY20BRgKO-Hjm_Jj0wLg",
-        "amq.dyn-app-link-kGGx3d4OzEHGFOFotLQqUQ",
+        "amq.dyn-app-link-kGGx3d4OzEHGF7x2LQqUQ9",
         "gavel.reply.school.a",
     ] {
         assert_eq!(queue(name).as_deref(), Some(name));

@@ -2,9 +2,10 @@
 
 use std::process::Command;
 
+use lapin::types::FieldTable;
 use serde_json::{Value, json};
 
-use super::replies::{order, wait_for_reply};
+use super::replies::{properties, queue_name, send, wait_for_reply};
 use crate::cluster::fixture::member::Member;
 use crate::cluster::fixture::wire::AmqpClient;
 use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
@@ -84,7 +85,12 @@ fn whole(mut body: Value) -> Value {
 
 /// Returns the error code and message that a producer receives.
 fn refusal_of(wire: &AmqpClient, fixture: &Fixture, body: &Value) -> (String, String) {
-    let reply = wait_for_reply(wire, &order(wire, fixture, body), "rejected");
+    let queue = queue_name(fixture);
+    wire.declare(&queue, FieldTable::default());
+    // Like the route, the type says that it is no run.
+    let typed = properties(fixture, &queue).with_type("submission.create.v1".into());
+    send(wire, fixture, typed, body);
+    let reply = wait_for_reply(wire, &queue, "rejected");
     let text = |field: &str| reply["error"][field].as_str().unwrap().to_owned();
     (text("code"), text("detail"))
 }
