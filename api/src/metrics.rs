@@ -68,6 +68,7 @@ pub async fn metrics(
     // Only gateways set these. The shipped alerts expect them from a single server too.
     metrics::gauge!("gavel_agreement_age_seconds").increment(0.0);
     metrics::gauge!("gavel_stores_set_aside").increment(0.0);
+    metrics::gauge!("gavel_broker_blocked").increment(0.0);
     count_cluster_faults(&system);
     if let Some(store) = system.store() {
         metrics::gauge!("gavel_store_bytes").set(store.bytes_on_disk() as f64);
