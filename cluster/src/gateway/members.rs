@@ -468,6 +468,21 @@ impl Members {
         count.max(1)
     }
 
+    /// Names enough healthy judgehosts for each to tell whether there is another one. Returns
+    /// `None` while some may not have been heard.
+    #[must_use]
+    pub fn some_healthy_judgehosts(&self) -> Option<Vec<String>> {
+        let mut names = Vec::new();
+        self.for_each_member(|member| {
+            let state = member.state;
+            let takes_jobs = !state.serves.is_empty() && !state.draining && state.is_healthy();
+            if member.role == Role::Judgehost && takes_jobs && names.len() < 2 {
+                names.push(member.name.to_owned());
+            }
+        });
+        self.is_discovery_complete().then_some(names)
+    }
+
     /// Returns whether a gateway with another name is ready and accepts submissions.
     #[must_use]
     pub fn has_other_accepting_gateway(&self, name: &str) -> bool {

@@ -1,5 +1,5 @@
 //! Watches whether a judgehost can write what judging needs: compiled programs, packages and its
-//! outbox. While it cannot, it is [sick](crate::rules::sickness) and holds no jobs.
+//! outbox. While it cannot, it is [sick](crate::rules::sickness).
 
 use std::fs::{self, File};
 use std::io::{self, Write};
@@ -57,9 +57,8 @@ impl DiskWatch {
 
     fn apply(&self, sickness: Option<Sickness>) {
         let shared = &self.jobs.shared;
-        let is_sick = sickness.is_some();
         shared.change_sickness(|known| known.disk = sickness);
-        if !is_sick {
+        if !shared.state.lock().sickness.ends_running_jobs() {
             return;
         }
         let given_back = shared.give_back_all();

@@ -157,7 +157,7 @@ impl AmqpJobs {
             .change_sickness(|known| known.is_cut_off = is_cut_off);
     }
 
-    /// Records whether the gateways know a healthy judgehost.
+    /// Records whether the gateways know another healthy judgehost.
     pub(crate) fn set_has_substitute(&self, has_substitute: bool) {
         self.shared
             .change_sickness(|known| known.has_no_substitute = !has_substitute);

@@ -81,11 +81,8 @@ impl SelfCheck {
             let all = self.participants();
             self.follow_drains(&mut own, &all).await;
             let targets = self.targets(&all);
-            if self
-                .jobs
-                .as_ref()
-                .is_some_and(AmqpJobs::take_download_trouble)
-            {
+            let jobs = self.jobs.as_ref();
+            if jobs.is_some_and(AmqpJobs::take_download_trouble) {
                 reach.record_trouble();
             }
             let interval = match reach.is_in_doubt() {
@@ -113,8 +110,7 @@ impl SelfCheck {
                 if !lists.is_empty() {
                     jobs.set_problem_pauses(lists.concat());
                 }
-                let lacks_hosts = |member: &Participant| member.status.lacks_judgehosts;
-                jobs.set_has_substitute(!all.iter().any(lacks_hosts));
+                jobs.set_has_substitute(self.has_substitute(&all));
                 jobs.set_cut_off(reach.is_cut_off());
                 own.sickness = jobs.sickness().as_ref().map(ToString::to_string);
                 jobs.set_paused(own.reason_to_take_no_jobs().is_some());
@@ -132,6 +128,13 @@ impl SelfCheck {
             }
             tokio::time::sleep(INTERVAL).await;
         }
+    }
+
+    /// Whether another judgehost can take this one's jobs, as far as the gateways know.
+    fn has_substitute(&self, all: &[Participant]) -> bool {
+        let gateways = all.iter().filter(|member| member.role == Role::Gateway);
+        let mut lists = gateways.filter_map(|gateway| gateway.status.healthy_judgehosts.as_ref());
+        lists.all(|names| names.iter().any(|name| *name != self.name))
     }
 
     fn role(&self) -> Role {

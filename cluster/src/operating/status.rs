@@ -38,9 +38,10 @@ pub struct MemberStatus {
     /// Gateways only: the drained members. Absent while the gateway is behind.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub drain_list: Option<DrainList>,
-    /// Gateways only: whether it knows no judgehost that is healthy and takes jobs.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub lacks_judgehosts: bool,
+    /// Gateways only: up to two judgehosts that are healthy and take jobs. Absent while it has not
+    /// heard all members.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub healthy_judgehosts: Option<Vec<String>>,
     /// Gateways only: the pauses of judging. Absent while the gateway is behind.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub pauses: Option<Vec<AnnouncedPause>>,

@@ -32,7 +32,7 @@ pub struct HostSickness {
     pub disk: Option<Sickness>,
     /// The result of the check of the gateways' listeners.
     pub is_cut_off: bool,
-    /// Whether the gateways know no healthy judgehost.
+    /// Whether the gateways know no other healthy judgehost.
     pub has_no_substitute: bool,
 }
 
@@ -49,6 +49,17 @@ impl HostSickness {
     #[must_use]
     pub fn may_pull(&self) -> bool {
         self.disk.is_none() && (!self.is_cut_off || self.has_no_substitute)
+    }
+
+    /// Whether the host must give back its running jobs. On a slow disk they still end, which is
+    /// sooner than if they began again on the same disk.
+    #[must_use]
+    pub fn ends_running_jobs(&self) -> bool {
+        match self.disk {
+            None => false,
+            Some(Sickness::DiskStalled) => !self.has_no_substitute,
+            Some(_) => true,
+        }
     }
 
     /// Whether the host must give back a job that it has not started.
@@ -125,5 +136,23 @@ mod tests {
         check("t+--", false);
         check("t--+", false);
         check("t--0", false);
+    }
+
+    #[test]
+    fn the_last_judgehost_does_what_it_still_can() {
+        let check = |disk, is_cut_off, has_no_substitute, pulls, ends_jobs| {
+            let sickness = HostSickness {
+                disk,
+                is_cut_off,
+                has_no_substitute,
+            };
+            assert_eq!(sickness.may_pull(), pulls, "{sickness:?}");
+            assert_eq!(sickness.ends_running_jobs(), ends_jobs, "{sickness:?}");
+        };
+        check(None, true, false, false, false);
+        check(None, true, true, true, false);
+        check(Some(Sickness::DiskStalled), false, false, false, true);
+        check(Some(Sickness::DiskStalled), false, true, false, false);
+        check(Some(Sickness::DiskFull), false, true, false, true);
     }
 }

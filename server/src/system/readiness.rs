@@ -70,8 +70,7 @@ impl Readiness {
             status.token_hash = Some(link.members.own_token_hash());
             status.certificate_fingerprint = Some(gateway.certificate.fingerprint().to_owned());
             status.agreement = Some(gateway.log.agreement());
-            status.lacks_judgehosts =
-                link.members.is_discovery_complete() && link.members.slots() == 0;
+            status.healthy_judgehosts = link.members.some_healthy_judgehosts();
             status.keep_programs = self.programs.max_age().map(String::from);
             status.disk = self.records.as_ref().map(|it| it.store().disk_usage());
             status.lag_ms = gateway
