@@ -107,7 +107,10 @@ fn blames_nobody(gateway: &Member) {
     let status = &system["cluster"];
     for warning in status["warnings"].as_array().unwrap() {
         let warning = warning.as_str().unwrap();
-        let is_true = warning.starts_with("the broker delivers no announcements")
+        // The broker unblocks one gateway after the other.
+        let is_still_blocked = warning.contains(": the broker is unavailable");
+        let is_true = is_still_blocked
+            || warning.starts_with("the broker delivers no announcements")
             || warning.starts_with("this gateway has not heard all members");
         assert!(is_true, "{warning}");
     }

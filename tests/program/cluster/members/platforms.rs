@@ -23,17 +23,9 @@ fn watch_tokens_and_contests_of_users_work_through_two_gateways() {
 }
 
 #[test]
-fn gateways_without_a_secret_accept_each_others_watch_tokens() {
+fn gateways_accept_each_others_watch_tokens() {
     let fixture = Fixture::new();
-    let gateways = ["g1", "g2"].map(|name| {
-        let mut start = fixture.member("gateway", name);
-        let pairs = start.arguments.chunks(2);
-        let kept = pairs.filter(|pair| !pair[1].starts_with("cluster."));
-        start.arguments = kept.flatten().cloned().collect();
-        let gateway = fixture.start(start);
-        gateway.ready();
-        gateway
-    });
+    let gateways = ["g1", "g2"].map(|name| fixture.gateway(name));
     let [backend, _] = tenants(&fixture, &gateways[0]);
     for (from, to) in [(0, 1), (1, 0)] {
         let (id, token) = watch_tokens::submit(&backend, gateways[from].url());
