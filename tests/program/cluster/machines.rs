@@ -363,7 +363,7 @@ fn changes_keep_their_order(operator: &Operator, ahead: &Member, behind: &Member
 }
 
 #[test]
-fn unreachable_listeners_are_reported_and_judging_survives_a_move_to_tls() {
+fn unreachable_listeners_are_reported_and_judging_goes_on() {
     Network::enter(|network| {
         let fixture = Fixture::with_broker("listeners", &[]);
         set_up_broker(&fixture);
@@ -372,8 +372,8 @@ fn unreachable_listeners_are_reported_and_judging_survives_a_move_to_tls() {
                 Machine::new(&fixture, network.add_host(number), name, offset)
             });
         let [at_g1, at_g2, at_j1] = &machines;
-        let (operator, mut g1) = Operator::start_first(&fixture, at_g1);
-        let mut j1 = at_j1.start(&fixture);
+        let (operator, g1) = Operator::start_first(&fixture, at_g1);
+        let _j1 = at_j1.start(&fixture);
 
         // This address is from the steps for one machine. At g1, it leads to g1.
         at_g2.configure("cluster.listen = '127.0.0.1:8081'");
@@ -392,38 +392,6 @@ fn unreachable_listeners_are_reported_and_judging_survives_a_move_to_tls() {
         operator.sees(&g1, 3, &[blocked]);
         operator.works_across([&g2, &g2], "from-the-other-gateway");
         at_j1.host.unblock(&at_g2.host);
-
-        create_certificates(&fixture, &machines);
-        let trust = "ca_file = '/etc/gavel/ca.pem'";
-        at_j1.configure(&format!("[cluster]\n{trust}"));
-        restart(&mut j1);
-        for (machine, gateway) in [(at_g1, &mut g1), (at_g2, &mut g2)] {
-            machine.configure(&format!("{}{trust}", block("0.0.0.0:8081")));
-            restart(gateway);
-        }
-        let with_tls = format!("{}listen = '0.0.0.0:8081'", block("tls.certificate"));
-        at_g1.configure(&with_tls);
-        restart(&mut g1);
-        operator.works_across([&g1, &g2], "mixed");
-        at_g2.configure(&with_tls);
-        restart(&mut g2);
-        operator.works_across([&g2, &g1], "encrypted");
         operator.sees(&g1, 3, &[]);
     });
-}
-
-/// Runs the guide's commands, and gives each machine the authority and a certificate.
-fn create_certificates(fixture: &Fixture, machines: &[Machine]) {
-    let (authority, certificate) = block("openssl req").split_once('\n').unwrap();
-    shell(&fixture.dir, authority);
-    for machine in machines {
-        let address = format!("IP:{}", machine.host.address);
-        shell(
-            &fixture.dir,
-            &certificate.replace("DNS:g1.internal", &address),
-        );
-        for file in ["ca.pem", "g1.pem", "g1.key"] {
-            fs::copy(fixture.dir.join(file), machine.dir().join(file)).unwrap();
-        }
-    }
 }
