@@ -1,7 +1,7 @@
 //! Decides which deferred submissions get a job next. While the job queues are full, submissions
 //! are accepted but wait here without a job.
 //!
-//! Each job queue has a [`TurnQueue`], as on one server. Every submission enters it on arrival, and
+//! Each job queue has a `TurnQueue`, as on one server. Every submission enters it on arrival, and
 //! one turn is taken whenever a judgehost takes a job. It therefore follows the order in which one
 //! server would start the jobs. The broker's queue cannot be reordered, so it gets only the few
 //! jobs that are next. Every gateway keeps this state, and the leader queues the jobs.

@@ -47,7 +47,7 @@ impl StreamLog {
 /// Pads the stream whenever that is due. Only the leader needs to run it.
 ///
 /// # Errors
-/// [`PaddingError`]. The next call repeats the padding.
+/// If the broker or the store fails. The next call repeats the padding.
 pub async fn pad_periodically(
     log: &StreamLog,
     records: &Records,
