@@ -102,13 +102,13 @@ fn a_broker_that_takes_nothing(raise: [&'static str; 2], end: [&'static str; 2])
 
 /// Asserts that a gateway blames neither a member nor the set-up.
 #[track_caller]
-fn blames_nobody(gateway: &Member) {
+fn blames_nobody(gateway: &Member, is_alarm_ending: bool) {
     let system = client::get(gateway.url(), "/api/v1/system").unwrap().json();
     let status = &system["cluster"];
     for warning in status["warnings"].as_array().unwrap() {
         let warning = warning.as_str().unwrap();
         // The broker unblocks one gateway after the other.
-        let is_still_blocked = warning.contains(": the broker is unavailable");
+        let is_still_blocked = is_alarm_ending && warning.contains(": the broker is unavailable");
         let is_true = is_still_blocked
             || warning.starts_with("the broker delivers no announcements")
             || warning.starts_with("this gateway has not heard all members");
@@ -144,7 +144,9 @@ fn alarm_causes_no_false_advice() {
     let alarm = Alarm(&fixture, ["set_disk_free_limit", "50MB"]);
     let raised = Instant::now();
     within("the alarm has lasted", 2 * ALARM, || {
-        gateways.iter().for_each(blames_nobody);
+        for gateway in &gateways {
+            blames_nobody(gateway, false);
+        }
         std::thread::sleep(Duration::from_millis(500));
         raised.elapsed() > ALARM
     });
@@ -157,7 +159,9 @@ fn alarm_causes_no_false_advice() {
 
     drop(alarm);
     within("all members are heard again", WAIT_TIMEOUT, || {
-        gateways.iter().for_each(blames_nobody);
+        for gateway in &gateways {
+            blames_nobody(gateway, true);
+        }
         gateways.iter().all(all_are_ready)
     });
 }

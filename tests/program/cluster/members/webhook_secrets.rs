@@ -89,7 +89,8 @@ fn clusters_with_the_same_secret_share_no_webhook_secret_and_no_watch_token() {
         let [first, second] = ["g1", "g2"].map(|it| ready(&fixture, fixture.member("gateway", it)));
         let [own, other] = std::thread::scope(|scope| {
             let ask = |gateway: &Member| {
-                let (anyone, url) = (&anyone, gateway.url().to_owned());
+                let anyone = &anyone;
+                let url = gateway.url().to_owned();
                 scope.spawn(move || secret(anyone, &url))
             };
             [ask(&first), ask(&second)].map(|asked| asked.join().unwrap())
