@@ -55,8 +55,8 @@ impl ProblemDir {
     /// Opens `dir`. Links may point into the resolved directories `linked`.
     pub fn open(dir: &Path, linked: &[PathBuf]) -> Result<Self, PackageError> {
         let leniency = AllowedDeviations {
-            all_names: true,
             linked: linked.to_vec(),
+            ..AllowedDeviations::for_imported()
         };
         Ok(Self {
             tree: PackageTree::open(dir, &leniency)?,

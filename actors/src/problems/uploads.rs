@@ -63,7 +63,11 @@ impl StagedPackage {
         root: &Path,
         known: &mut KnownFiles,
     ) -> Result<Self, PackageError> {
-        let loaded = known.load(root, &AllowedDeviations::default())?;
+        let leniency = AllowedDeviations {
+            revision: gate.assumed_revision(),
+            ..AllowedDeviations::default()
+        };
+        let loaded = known.load(root, &leniency)?;
         let Passed {
             mut package,
             origin,

@@ -8,6 +8,7 @@ use bincode::{Decode, Encode};
 use super::error::PackageError;
 use super::fields::Fields;
 use super::report::WaivedImportFindings;
+use super::revision::Revision;
 use super::tree::PackageTree;
 
 /// The name of the file.
@@ -22,6 +23,8 @@ pub struct Exceptions {
     pub waiver: WaivedImportFindings,
     /// The files of test data that keep their bytes, and directories of them.
     keep_bytes: BTreeSet<String>,
+    /// The revision of the format that the package states.
+    pub(super) revision: Option<Revision>,
     /// Why the file cannot be used. A stored version with such a file must still load.
     pub(super) error: Option<String>,
 }
@@ -60,6 +63,7 @@ fn parse(tree: &PackageTree) -> Result<Exceptions, PackageError> {
             paths: paths("waive")?,
         },
         keep_bytes: paths(KEEP_BYTES_KEY)?.into_iter().collect(),
+        revision: Revision::read(&fields)?,
         error: None,
     };
     fields.refuse_unknown()?;

@@ -97,6 +97,11 @@ impl<'a> Fields<'a> {
         }
     }
 
+    /// See [`PackageTree::is_revised`].
+    pub(super) fn is_revised(&self) -> bool {
+        self.tree.is_revised()
+    }
+
     /// Returns the value of a key, or `None` if it is absent or null.
     pub(super) fn value(&self, key: &'static str) -> Option<&Value> {
         self.read.borrow_mut().insert(key);

@@ -36,6 +36,7 @@ impl Fingerprint {
             entries: 0,
         };
         fingerprint.bytes.push(u8::from(leniency.all_names));
+        fingerprint.bytes.push(leniency.revision as u8);
         let mut places = vec![root.as_path()];
         places.extend(leniency.linked.iter().map(|path| path.as_path()));
         for place in &places {

@@ -15,6 +15,7 @@ use super::files::list_package_entries;
 use super::load::load_knowing;
 use super::package::{MAX_SUBMISSION_BYTES, OutputValidation, ProblemPackage};
 use super::report::{ImportOrigin, WaivedImportFindings};
+use super::revision::Revision;
 use super::statement_texts::check_statement_texts;
 use super::tree::AllowedDeviations;
 use crate::definitions::Editor;
@@ -43,6 +44,8 @@ pub struct Gate<'a> {
     pub edited: Option<&'a ProblemPackage>,
     /// The paths by which the author knows the test data of a converted problem.
     pub original_paths: BTreeMap<String, String>,
+    /// The revision of the format for a package that states none.
+    pub revision: Revision,
 }
 
 /// A version that has passed the gate.
@@ -58,7 +61,7 @@ impl ProblemPackage {
     /// Returns whether [`Gate::pass`] would change its test data or its settings.
     #[must_use]
     pub fn needs_converting(&self) -> bool {
-        self.needs_normalising() || self.lacks_rounding_rule()
+        self.needs_normalising() || self.lacks_rounding_rule() || self.lacks_revision()
     }
 }
 
@@ -71,7 +74,15 @@ impl Gate<'_> {
             waiver,
             edited: None,
             original_paths: original_paths.unwrap_or_default(),
+            revision: Revision::LATEST,
         }
+    }
+
+    /// Returns the revision that reads a package which states none. An edit keeps its version's.
+    #[must_use]
+    pub fn assumed_revision(&self) -> Revision {
+        let kept = self.edited.and_then(ProblemPackage::assumed_revision);
+        kept.unwrap_or(self.revision)
     }
 
     /// Passes a package whose directory may be changed. Blocks.
@@ -79,6 +90,7 @@ impl Gate<'_> {
     /// # Errors
     /// [`PackageError`] naming the file, the fault and the remedy.
     pub fn pass(&self, package: ProblemPackage) -> Result<Passed, PackageError> {
+        let package = package.read_by(self.assumed_revision())?;
         let origin = self.check(&package)?;
         self.convert(package, origin)
     }
@@ -93,6 +105,7 @@ impl Gate<'_> {
         package: ProblemPackage,
         parent: &Path,
     ) -> Result<Passed, PackageError> {
+        let package = package.read_by(self.assumed_revision())?;
         let origin = self.check(&package)?;
         if !package.needs_converting() {
             self.check_values(&package)?;
@@ -103,7 +116,11 @@ impl Gate<'_> {
         fs::create_dir_all(parent)
             .and_then(|()| Editor::copy(&members, &root, false))
             .map_err(|source| failure("copy", &package, source))?;
-        let mut copy = super::load_with(&root, &AllowedDeviations::for_imported())?;
+        let leniency = AllowedDeviations {
+            revision: package.leniency.revision,
+            ..AllowedDeviations::for_imported()
+        };
+        let mut copy = super::load_with(&root, &leniency)?;
         copy.warnings = package.warnings;
         self.convert(copy, origin)
     }
@@ -194,10 +211,19 @@ impl Gate<'_> {
             Editor::allow_rounded_answers(&package.root)
                 .map_err(|source| failure("convert", &package, source))?;
         }
+        let adds_revision = package.lacks_revision();
+        if adds_revision {
+            let written = package.leniency.revision.write(&package.root);
+            written.map_err(|source| failure("convert", &package, source))?;
+        }
         // Every program that reads the package later must see the same content.
         remove_all(&package.root, &package.misnamed)
             .map_err(|source| failure("clean", &package, source))?;
-        if adds_rule || !origin.normalised.is_empty() || !package.misnamed.is_empty() {
+        if adds_rule
+            || adds_revision
+            || !origin.normalised.is_empty()
+            || !package.misnamed.is_empty()
+        {
             let warnings = std::mem::take(&mut package.warnings);
             let leniency = AllowedDeviations::for_imported();
             package = load_knowing(&package.root, &leniency, &package.known_files)?;

@@ -49,7 +49,9 @@ pub(super) fn load_knowing(
     leniency: &AllowedDeviations,
     known: &KnownFiles,
 ) -> Result<ProblemPackage, PackageError> {
-    let tree = PackageTree::open(root, leniency)?;
+    let mut tree = PackageTree::open(root, leniency)?;
+    let exceptions = Exceptions::read(&tree);
+    tree.revision = exceptions.revision.unwrap_or(leniency.revision);
     let top = tree.root_dir();
     let problem_yaml = tree.find_file(&top, "problem.yaml")?;
     let metadata = metadata::read(&tree, problem_yaml.as_ref())?;
@@ -81,7 +83,8 @@ pub(super) fn load_knowing(
         hash: hashes.package,
         data_hash: hashes.data,
         known_files: hashes.files.into(),
-        exceptions: Exceptions::read(&tree),
+        exceptions,
+        depends_on_revision: false,
         root: tree.root().to_owned(),
         format: metadata.format,
         kind: metadata.kind,
@@ -176,6 +179,7 @@ fn with_findings(tree: PackageTree, mut package: ProblemPackage) -> ProblemPacka
         let message = "sets no time limit, and there is no accepted submission to measure one from";
         tree.warn(Path::new("problem.yaml"), LintRule::TimeLimit, message);
     }
+    package.depends_on_revision = tree.depends_on_revision.get();
     package.undecodable = tree.undecodable.get().cloned();
     let (warnings, misnamed) = tree.into_warnings_and_ignored_paths();
     package.warnings = warnings;

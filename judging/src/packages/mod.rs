@@ -45,6 +45,7 @@ pub mod plain;
 mod program_settings;
 mod programs;
 pub mod report;
+mod revision;
 mod run_limits;
 mod score_rules;
 mod scoring;
@@ -87,6 +88,7 @@ pub use package::{
 };
 pub use packing::{pack, pack_into};
 pub use program_settings::{PROGRAM_SETTINGS_FILE, ProgramSettings};
+pub use revision::{REVISION_KEY, Revision};
 pub use run_limits::{LimitFactors, TestcaseLimits};
 pub use scoring::{Aggregation, PassRule, SCORING_FILE, Scoring, Subtask, TestcaseScoring};
 pub use statement_texts::check_statement_texts;

@@ -46,6 +46,8 @@ pub struct ProblemPackage {
     pub known_files: Arc<KnownFiles>,
     /// What it asks the gate to accept.
     pub exceptions: Exceptions,
+    /// Whether it has something that the revisions of the format read differently.
+    pub depends_on_revision: bool,
     /// The absolute path of its directory.
     pub root: PathBuf,
     /// The version of the package format.

@@ -123,8 +123,8 @@ pub fn write_package(
     options: &PlainConversionOptions,
 ) -> Result<ImportOrigin, PackageError> {
     let leniency = AllowedDeviations {
-        all_names: true,
         linked: linked.to_vec(),
+        ..AllowedDeviations::for_imported()
     };
     let tree = PackageTree::open(dir, &leniency)?;
     let folder = Folder::scan(&tree)?;

@@ -16,6 +16,7 @@ use bincode::{Decode, Encode};
 
 use super::error::{PackageError, PackageWarning};
 use super::lint_rules::LintRule;
+use super::revision::Revision;
 use super::warnings::Warnings;
 use crate::text;
 
@@ -38,6 +39,8 @@ pub struct AllowedDeviations {
     pub all_names: bool,
     /// The resolved directories outside the package that its links may point to.
     pub linked: Vec<PathBuf>,
+    /// The revision of the format that reads a package which states none.
+    pub revision: Revision,
 }
 
 impl AllowedDeviations {
@@ -48,6 +51,7 @@ impl AllowedDeviations {
         Self {
             all_names: true,
             linked: Vec::new(),
+            revision: Revision::FIRST,
         }
     }
 }
@@ -66,6 +70,10 @@ pub struct PackageTree {
     misnamed: RefCell<BTreeSet<PathBuf>>,
     /// The first text that could not be decoded, with the line of its first lost letter.
     pub(super) undecodable: OnceCell<(PathBuf, usize)>,
+    /// The revision of the format that reads it.
+    pub(super) revision: Revision,
+    /// Whether [`PackageTree::is_revised`] was asked.
+    pub(super) depends_on_revision: Cell<bool>,
 }
 
 /// A directory of the package.
@@ -131,7 +139,16 @@ impl PackageTree {
             warnings: RefCell::default(),
             misnamed: RefCell::default(),
             undecodable: OnceCell::new(),
+            revision: leniency.revision,
+            depends_on_revision: Cell::new(false),
         })
+    }
+
+    /// Returns whether the latest revision reads the package. Ask only after finding something that
+    /// the revisions read differently, because the package then has to state its revision.
+    pub fn is_revised(&self) -> bool {
+        self.depends_on_revision.set(true);
+        self.revision == Revision::LATEST
     }
 
     pub(crate) fn root(&self) -> &Path {
