@@ -54,6 +54,7 @@ codes! {
     IdConflict: "id_conflict", 409, "The id belongs to another submission";
     IdempotencyConflict: "idempotency_conflict", 409, "The key belongs to another request";
     ImportCancelled: "import_cancelled", 409, "The import job was cancelled";
+    ProblemEdited: "problem_edited", 409, "The upload would undo a change on the server";
     ProblemInUse: "problem_in_use", 409, "A contest or a submission needs the problem";
     ProblemNotUploaded: "problem_not_uploaded", 409, "The problem is in a configured directory";
     Expired: "expired", 410, "The message has expired";

@@ -21,6 +21,7 @@ mod listing;
 mod memory;
 pub(crate) mod parts;
 mod quota;
+mod replacing;
 mod reporting;
 mod scoring;
 mod source_hashes;
@@ -47,6 +48,7 @@ pub use imports::{
 pub(crate) use listing::title;
 pub use listing::{ProblemList, ProblemQuery, ProblemView};
 pub(crate) use quota::Uploading;
+pub use replacing::{EditConflict, Replacement, UploadMode};
 pub use reporting::ProblemImportOptions;
 pub use sources::{ReceivedArchive, VersionSource};
 pub use trial::{TRIAL_WAIT, Trial};

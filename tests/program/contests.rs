@@ -54,7 +54,7 @@ pub(crate) struct ContestFixture {
 }
 
 /// Returns the time that is `minutes` from now.
-fn in_minutes(minutes: i64) -> String {
+pub(crate) fn in_minutes(minutes: i64) -> String {
     let now = supervision::clock::wall_now();
     judging::times::format_time(Timestamp(now.0 + minutes * 60_000))
 }

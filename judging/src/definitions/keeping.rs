@@ -249,7 +249,7 @@ fn keep_missing_parts(old: &Entries, new: &mut Entries) -> BTreeSet<PathBuf> {
 }
 
 /// Returns the part of a package that a path belongs to, under the name of the format 2025-09.
-fn part_of(path: &Path) -> PathBuf {
+pub(super) fn part_of(path: &Path) -> PathBuf {
     match path.iter().next().and_then(|top| top.to_str()) {
         Some("problem_statement" | "problem.pdf") => "statement".into(),
         Some("output_validators") => "output_validator".into(),

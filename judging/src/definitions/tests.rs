@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 mod forms;
 mod patches;
 mod texts;
+mod undoing;
 
 use super::*;
 use crate::packages::{self, OutputValidation, ProblemPackage};

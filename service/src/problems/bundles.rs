@@ -12,8 +12,8 @@ use super::quota::disk_bytes;
 use super::sources::{BuiltVersion, broken};
 use super::uploading::Turn;
 use super::{
-    ConvertedProblem, PendingVersion, ProblemImportOptions, ReceivedArchive, VersionPrecondition,
-    VersionSource,
+    ConvertedProblem, PendingVersion, ProblemImportOptions, ReceivedArchive, UploadMode,
+    VersionPrecondition, VersionSource,
 };
 use crate::{Caller, Refusal, Service};
 
@@ -123,6 +123,8 @@ impl Service {
             is_package,
             source_format,
             source_hash: None,
+            mode: UploadMode::default(),
+            is_partial: false,
             warnings,
             origin,
             report: None,

@@ -7,12 +7,13 @@
 use std::sync::Arc;
 
 use actors::problems::{
-    Entry, ScoringRuleWrites, VersionMark, VersionRecord, VersionState, VersionSummary,
+    Entry, ScoringRuleWrites, StagedPackage, VersionMark, VersionRecord, VersionState,
+    VersionSummary,
 };
 use cluster::gateway::roster::known_gateways;
 use judging::definitions::Visibility;
 use judging::ids::{ContentHash, ProblemId};
-use judging::packages::ProblemPackage;
+use judging::packages::{PackageWarning, ProblemPackage};
 use judging::records::Aggregate;
 use judging::tenants::OPERATOR_TENANT;
 use store::records::Transaction;
@@ -110,6 +111,39 @@ impl Service {
         Ok(view)
     }
 
+    /// Says what storing a staged upload would do, and discards it.
+    pub async fn preview_version(
+        &self,
+        caller: &Caller,
+        mut pending: PendingVersion,
+    ) -> Result<UploadedView, Refusal> {
+        self.check_unchanged(&pending)?;
+        let (_incoming, staged) = pending.files.take().ok_or(Refusal::Failed)?;
+        self.add_package_warnings(&mut pending, &staged);
+        let held = HeldVersion {
+            pending,
+            package: staged.package,
+            bytes: Some(0),
+        };
+        let id = &held.pending.id;
+        let visibility = held.pending.visibility;
+        let outcome = self.outcome_of(&held, visibility)?;
+        let shown = self.visibility_change(id, visibility);
+        let shown = shown.unwrap_or_else(|| self.shown_visibility(id));
+        Ok(self.uploaded_view(caller, &held, shown, outcome))
+    }
+
+    fn add_package_warnings(&self, pending: &mut PendingVersion, staged: &StagedPackage) {
+        let applies = |warning: &&PackageWarning| {
+            pending.is_package || !OPTIONAL.iter().any(|part| warning.path.ends_with(part))
+        };
+        let of_loader = staged.warnings.iter().filter(applies);
+        let of_loader = Vec::from_iter(of_loader.map(ToString::to_string));
+        pending.warnings.splice(..0, of_loader);
+        let of_memory = self.memory_warning(&staged.package);
+        pending.warnings.extend(of_memory);
+    }
+
     /// Makes the files of a staged version durable, here and on other machines.
     pub(crate) async fn hold_version(
         &self,
@@ -128,6 +162,7 @@ impl Service {
                 bytes,
             });
         };
+        self.add_package_warnings(&mut pending, &staged);
         self.preserve_scores(&pending.id).await?;
         let library = self.problems.library.clone();
         let staged_package = Arc::clone(&staged.package);
@@ -136,14 +171,6 @@ impl Service {
             Ok((Some(disk_bytes(&package.root)), package))
         })
         .await?;
-        let mut warnings = staged.warnings;
-        warnings.retain(|it| {
-            pending.is_package || !OPTIONAL.iter().any(|part| it.path.ends_with(part))
-        });
-        pending
-            .warnings
-            .splice(..0, warnings.iter().map(ToString::to_string));
-        pending.warnings.extend(self.memory_warning(&package));
         let known = known_gateways(&self.problems.records)?;
         let (has_peers, is_copied) = match &self.problems.copies {
             Some(copies) => {

@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 use store::records::Transaction;
 
 use super::sources::members;
-use super::{HeldVersion, PendingVersion, ProblemError, VersionPrecondition, blocking};
+use super::{HeldVersion, PendingVersion, ProblemError, UploadMode, VersionPrecondition, blocking};
 use crate::commands::retrying;
 use crate::{Caller, Refusal, Service};
 
@@ -192,6 +192,8 @@ impl Service {
             is_package: true,
             source_format: None,
             source_hash: None,
+            mode: UploadMode::default(),
+            is_partial: false,
             origin: None,
             report: None,
             warnings: Vec::new(),

@@ -7,6 +7,7 @@ use judging::codes::{Code, INVALID_PACKAGE_STATUS};
 use judging::definitions::DefinitionError;
 use judging::packages::archives::ArchiveError;
 
+use super::EditConflict;
 use crate::Refusal;
 
 /// Why a request about a problem was refused.
@@ -46,6 +47,8 @@ pub enum ProblemError {
     OverQuota { needed: u64, used: u64, quota: u64 },
     #[error("the problem has changed since the version in If-Match; read it again")]
     Changed,
+    #[error("{0}; copy that into the files, or let them win with --force (replace=forced)")]
+    Edited(EditConflict),
     #[error("other packages are being uploaded")]
     Busy,
     #[error("other exports are being downloaded")]
@@ -80,6 +83,7 @@ impl ProblemError {
             Self::InUse { .. } | Self::InUnfinishedContest(_) => Code::ProblemInUse,
             Self::OverQuota { .. } => Code::QuotaDisk,
             Self::Changed => Code::ProblemChanged,
+            Self::Edited(_) => Code::ProblemEdited,
             Self::Lost => Code::ProblemUnavailable,
             Self::Busy
             | Self::Exporting

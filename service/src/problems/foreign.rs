@@ -14,7 +14,9 @@ use judging::packages::TimeLimit;
 use judging::packages::report::ImportOrigin;
 
 use super::sources::{broken, stem};
-use super::{ProblemError, ProblemImportOptions, ReceivedArchive, VersionSource, blocking};
+use super::{
+    ProblemError, ProblemImportOptions, ReceivedArchive, UploadMode, VersionSource, blocking,
+};
 use crate::{Caller, Refusal, Service};
 
 /// The maximum number of problems in one archive.
@@ -56,6 +58,7 @@ pub struct ConvertedProblem {
     pub(super) origin: Option<ImportOrigin>,
     /// The client's hash of what it has sent, for a job. The caller may set it.
     pub source_hash: Option<ContentHash>,
+    pub(super) mode: UploadMode,
 }
 
 impl ConvertedProblem {
@@ -165,7 +168,8 @@ impl Service {
     ) -> Result<ConvertedProblem, Refusal> {
         // DMOJ has no limits in its files, so a new version keeps those of the problem.
         let has_no_limits = formats::detect(dir) == Some(SourceFormat::Dmoj);
-        let current = self.problems.library.get(&id).filter(|_| has_no_limits);
+        let keeps_limits = has_no_limits && choices.mode.replace.is_none();
+        let current = self.problems.library.get(&id).filter(|_| keeps_limits);
         let kept_time = current.as_ref().and_then(|it| match it.time_limit {
             TimeLimit::Given { limit, .. } => Some(limit),
             TimeLimit::Infer(_) => None,
@@ -190,6 +194,7 @@ impl Service {
         Ok(ConvertedProblem {
             origin: Some(converted.origin),
             source_hash: None,
+            mode: choices.mode,
             id,
             dir: target,
             source_format: converted.format.name().to_owned(),

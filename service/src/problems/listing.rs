@@ -112,6 +112,9 @@ pub struct ProblemView {
     /// it.
     #[serde(skip_serializing_if = "Option::is_none")]
     source_hash: Option<String>,
+    /// The last `sourceHash`, if its upload had `replace`. It stays when the problem is edited.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    synced_source_hash: Option<String>,
     /// `legacy`, `legacy-icpc`, `2025-09`.
     format: Format,
     /// Whether the package was uploaded. Otherwise it is stored in a configured directory.
@@ -301,7 +304,8 @@ impl Service {
         }
         let time_limit = package.shown_time_limit(self.problems.library.time_limit(package));
         let exposure = self.exposure(&package.id);
-        let source_hash = manages.then(|| self.source_hash(package)).flatten();
+        let sources = manages.then(|| self.source_hashes(package));
+        let sources = sources.unwrap_or_default();
         let embargo_until = package.about.embargo_until.clone();
         ProblemView {
             name: title(package),
@@ -331,7 +335,8 @@ impl Service {
             function: package.function.clone(),
             starter_code: BTreeMap::new(),
             package: package.hash.to_string(),
-            source_hash: source_hash.map(|it| it.to_string()),
+            source_hash: sources.in_use.map(|hash| hash.to_string()),
+            synced_source_hash: sources.replaced.map(|hash| hash.to_string()),
             format: package.format,
             uploaded: self.problems.library.is_uploaded(&package.id),
             warnings,

@@ -10,7 +10,7 @@ use judging::packages::report::{ImportOrigin, ProblemReport, WaivedImportFinding
 use judging::packages::{AllowedDeviations, KnownFiles, plain};
 
 use super::sources::broken;
-use super::{PendingVersion, ProblemError, blocking};
+use super::{PendingVersion, ProblemError, UploadMode, blocking};
 use crate::{Refusal, Service};
 
 /// How the problems of an archive are imported.
@@ -20,6 +20,7 @@ pub struct ProblemImportOptions {
     pub pass_fail: bool,
     /// The unused and missing parts that are accepted.
     pub waiver: WaivedImportFindings,
+    pub mode: UploadMode,
 }
 
 impl ProblemImportOptions {

@@ -2,7 +2,7 @@
 //! what it need not send. The hash of a version cannot tell that, because an upload is converted,
 //! normalised and completed.
 //!
-//! **Invariant**: a source hash is shown only while the version that its upload gave is in use.
+//! **Invariant**: an edit leaves the record alone, so it shows what was changed on the server.
 
 use judging::ids::{ContentHash, ProblemId};
 use judging::packages::ProblemPackage;
@@ -17,18 +17,41 @@ use crate::{Refusal, Service};
 const SOURCE_HASHES: RecordType<SourceHash, 1> = RecordType::new(PROBLEM, "~source/{id}");
 
 #[derive(PartialEq, Eq, Serialize, Deserialize)]
-struct SourceHash {
-    source: ContentHash,
-    version: ContentHash,
+#[serde(rename_all = "camelCase")]
+pub(super) struct SourceHash {
+    pub(super) source: ContentHash,
+    /// The version that the upload gave.
+    pub(super) version: ContentHash,
+    /// Whether the upload kept nothing of the version before.
+    #[serde(default)]
+    pub(super) is_replacement: bool,
+}
+
+/// The source hashes that a problem shows.
+#[derive(Default)]
+pub(super) struct ShownSourceHashes {
+    /// That of the version in use.
+    pub(super) in_use: Option<ContentHash>,
+    /// That of the last upload with one, if it replaced the whole problem.
+    pub(super) replaced: Option<ContentHash>,
 }
 
 impl Service {
-    /// Returns the source hash of the version in use, if it has one.
-    pub(super) fn source_hash(&self, package: &ProblemPackage) -> Option<ContentHash> {
+    /// Returns the source hashes of a problem whose version in use is `package`.
+    pub(super) fn source_hashes(&self, package: &ProblemPackage) -> ShownSourceHashes {
         // Without an answer, the client only sends the problem again.
-        let stored = self.problems.records.get(&SOURCE_HASHES.key([&package.id]));
-        let stored = stored.ok().flatten()?;
-        (stored.version == package.hash).then_some(stored.source)
+        let Ok(Some(last)) = self.last_source(&package.id) else {
+            return ShownSourceHashes::default();
+        };
+        ShownSourceHashes {
+            in_use: (last.version == package.hash).then_some(last.source),
+            replaced: last.is_replacement.then_some(last.source),
+        }
+    }
+
+    /// Returns the record of the last upload that had a source hash.
+    pub(super) fn last_source(&self, id: &ProblemId) -> Result<Option<SourceHash>, Refusal> {
+        Ok(self.problems.records.get(&SOURCE_HASHES.key([id]))?)
     }
 
     /// Adds the source hash of an upload to a transaction, if it has a new one.
@@ -44,6 +67,7 @@ impl Service {
         let new = SourceHash {
             source,
             version: held.package.hash,
+            is_replacement: held.pending.mode.replace.is_some(),
         };
         if self.problems.records.get(&key)?.as_ref() != Some(&new) {
             tx.set(&key, &new);

@@ -56,6 +56,16 @@ impl VersionSource {
         !packages::has_problem_config_file(&archive.unpacked())
     }
 
+    /// Whether it must keep no part of the version in use.
+    fn is_replacement(&self) -> bool {
+        match self {
+            Self::Archive { choices, .. } => choices.mode.replace.is_some(),
+            Self::Converted(problem) => problem.mode.replace.is_some(),
+            Self::Json(_) => true,
+            Self::Edit { .. } => false,
+        }
+    }
+
     pub(super) fn source_format(&self) -> Option<String> {
         match self {
             Self::Converted(problem) => Some(problem.source_format.clone()),
@@ -283,7 +293,8 @@ impl Service {
         };
         let mut warnings = Vec::new();
         let mut origin = None;
-        let completed = current.filter(|_| source.has_only_tests());
+        let kept = current.filter(|_| !source.is_replacement());
+        let completed = kept.filter(|_| source.has_only_tests());
         let is_plain = completed.is_some() && !source.is_package();
         match source {
             VersionSource::Json(body) => Editor::create(root, *body, &source_name)?,
@@ -321,7 +332,7 @@ impl Service {
                 std::fs::rename(&package, root).map_err(failed)?;
                 formats::finish_conversion(root).map_err(broken)?;
                 (warnings, origin) = (problem.warnings, problem.origin);
-                if let Some(current) = current {
+                if let Some(current) = kept {
                     warnings.extend(Editor::keep_description(root, current, &members(current)?)?);
                 }
                 apply(problem.settings, package, known)?;

@@ -14,7 +14,7 @@ use utoipa::ToSchema;
 
 use super::listing::title;
 use super::sources::{changes_files, stem};
-use super::{HeldVersion, ProblemError, VersionPrecondition, VersionSource};
+use super::{HeldVersion, ProblemError, UploadMode, VersionPrecondition, VersionSource};
 use crate::{Caller, Refusal, Scope, Service};
 
 /// The right to stage one owner's problems at this server, which bounds the work and the disk space
@@ -36,6 +36,10 @@ pub struct PendingVersion {
     pub(super) source_format: Option<String>,
     /// The client's hash of what it has sent. The caller may set it.
     pub source_hash: Option<ContentHash>,
+    /// The caller may set it, to what the source was built with.
+    pub mode: UploadMode,
+    /// Whether the source may have only some parts of a problem, as a folder of tests does.
+    pub(super) is_partial: bool,
     /// What the report is made from.
     pub(super) origin: Option<ImportOrigin>,
     pub(super) report: Option<Box<ProblemReport>>,
@@ -86,6 +90,10 @@ pub struct UploadedView {
     /// and `created` is false, the problem has returned to an older version.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub previous_hash: Option<String>,
+    /// True for a dry run, which has stored nothing. The other fields say what would happen.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    pub dry_run: bool,
     /// What the import of an archive found.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub report: Option<ProblemReport>,
@@ -135,6 +143,8 @@ impl Service {
             is_package: false,
             source_format: source.source_format(),
             source_hash: None,
+            mode: UploadMode::default(),
+            is_partial: false,
             origin: None,
             report: None,
             warnings: Vec::new(),
@@ -155,7 +165,9 @@ impl Service {
             .base
             .clone()
             .or_else(|| self.problems.library.get(&id));
-        if source.has_only_tests() || matches!(source, VersionSource::Converted(_)) {
+        pending.is_partial =
+            source.has_only_tests() || matches!(source, VersionSource::Converted(_));
+        if pending.is_partial {
             current = self.version_to_complete(caller, &mut pending).await?;
         }
         let service = Arc::clone(self);
@@ -243,6 +255,7 @@ impl Service {
             created: outcome.created,
             changed: outcome.changed,
             previous_hash: outcome.previous.map(|hash| hash.to_string()),
+            dry_run: held.pending.mode.dry_run,
             report: held.pending.report.as_deref().cloned(),
             warnings,
         }

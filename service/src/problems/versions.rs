@@ -59,6 +59,21 @@ pub(crate) enum Force {
     All,
 }
 
+impl Force {
+    fn of_request(force: bool) -> Self {
+        match force {
+            true => Self::ExceptUnfinishedContests,
+            false => Self::None,
+        }
+    }
+}
+
+/// What a deletion does to the versions of a problem, each newest first.
+struct Deletion {
+    gone: Vec<ContentHash>,
+    kept: Vec<ContentHash>,
+}
+
 impl Service {
     /// Returns the hash of the version in use, without checking who may know it.
     pub(crate) fn hash_in_use(&self, id: &ProblemId) -> Option<ContentHash> {
@@ -172,11 +187,23 @@ impl Service {
         only: Option<ContentHash>,
         force: bool,
     ) -> Result<(), Refusal> {
-        let force = match force {
-            true => Force::ExceptUnfinishedContests,
-            false => Force::None,
-        };
-        self.delete_versions(caller, name, only, force).await
+        self.delete_versions(caller, name, only, Force::of_request(force))
+            .await
+    }
+
+    /// Fails if [`Service::delete_problem`] would. It deletes nothing.
+    pub async fn preview_problem_deletion(
+        self: &Arc<Self>,
+        caller: &Caller,
+        name: &ProblemId,
+        only: Option<ContentHash>,
+        force: bool,
+    ) -> Result<(), Refusal> {
+        let id = self.managed_id(caller, name, Scope::Upload)?;
+        let records = &self.problems.records;
+        let mut tx = records.begin([Aggregate::problem(&id)]).await?;
+        let checked = self.check_deletion(&mut tx, caller, &id, only, Force::of_request(force));
+        checked.await.map(drop)
     }
 
     pub(crate) async fn delete_versions(
@@ -196,34 +223,12 @@ impl Service {
                 .begin([Aggregate::problem(&id), mark_of(&id)])
                 .await?;
             let library = &self.problems.library;
-            library.active_version(&id).ok_or(Refusal::NoProblem)?;
-            let versions = library.with_inventory(|it| it.versions(&id)).into_iter();
-            let (gone, kept): (Vec<_>, Vec<_>) =
-                versions.partition(|it| only.is_none_or(|only| only == *it));
-            if gone.is_empty() {
-                return Err(Refusal::Problem(match kept.is_empty() {
-                    true => ProblemError::NotUploaded,
-                    false => ProblemError::NoVersion,
-                }));
-            }
-            if force != Force::All && kept.is_empty() && !library.is_in_configured_directory(&id) {
-                self.check_in_no_unfinished_contest(&mut tx, caller, &id)?;
-            }
-            if force == Force::None {
-                let version = only.filter(|_| !kept.is_empty());
-                let uses = self.uses_before_deletion(&mut tx, &id, version).await?;
-                if uses.is_deletion_blocked() {
-                    return Err(Refusal::Problem(ProblemError::InUse {
-                        what: version.map_or("problem", |_| "version"),
-                        users: self.describe_uses(caller, &uses),
-                        is_temporary: uses.contests.is_empty() && uses.rejudgings.is_empty(),
-                    }));
-                }
-                if kept.is_empty() && !self.has_deletion_mark(&id)? {
-                    drop(tx);
-                    self.set_deletion_mark(&id).await?;
-                    return Err(Refusal::Contended);
-                }
+            let checked = self.check_deletion(&mut tx, caller, &id, only, force);
+            let Deletion { gone, kept } = checked.await?;
+            if force == Force::None && kept.is_empty() && !self.has_deletion_mark(&id)? {
+                drop(tx);
+                self.set_deletion_mark(&id).await?;
+                return Err(Refusal::Contended);
             }
             let library = library.clone();
             let problem = id.clone();
@@ -242,6 +247,43 @@ impl Service {
             Ok(())
         })
         .await
+    }
+
+    /// Fails if versions must not be deleted. The transaction conflicts with any new use.
+    async fn check_deletion(
+        &self,
+        tx: &mut Transaction,
+        caller: &Caller,
+        id: &ProblemId,
+        only: Option<ContentHash>,
+        force: Force,
+    ) -> Result<Deletion, Refusal> {
+        let library = &self.problems.library;
+        library.active_version(id).ok_or(Refusal::NoProblem)?;
+        let versions = library.with_inventory(|it| it.versions(id)).into_iter();
+        let (gone, kept): (Vec<_>, Vec<_>) =
+            versions.partition(|it| only.is_none_or(|only| only == *it));
+        if gone.is_empty() {
+            return Err(Refusal::Problem(match kept.is_empty() {
+                true => ProblemError::NotUploaded,
+                false => ProblemError::NoVersion,
+            }));
+        }
+        if force != Force::All && kept.is_empty() && !library.is_in_configured_directory(id) {
+            self.check_in_no_unfinished_contest(tx, caller, id)?;
+        }
+        if force == Force::None {
+            let version = only.filter(|_| !kept.is_empty());
+            let uses = self.uses_before_deletion(tx, id, version).await?;
+            if uses.is_deletion_blocked() {
+                return Err(Refusal::Problem(ProblemError::InUse {
+                    what: version.map_or("problem", |_| "version"),
+                    users: self.describe_uses(caller, &uses),
+                    is_temporary: uses.contests.is_empty() && uses.rejudgings.is_empty(),
+                }));
+            }
+        }
+        Ok(Deletion { gone, kept })
     }
 
     /// Adds the deletion of versions to a transaction that has named their problem.

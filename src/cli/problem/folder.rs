@@ -18,8 +18,11 @@ const MAX_PROBLEMS: usize = 100_000;
 pub(super) struct Folder {
     /// The directories, archives and JSON files of the problems, by id.
     pub(super) problems: BTreeMap<String, PathBuf>,
-    /// The directories and JSON files that have no problem.
+    /// The directories, JSON files and broken links that have no problem.
     pub(super) skipped: Vec<PathBuf>,
+    /// What lies in skipped directories, and the directories in plain folders. None is a problem,
+    /// but each may have been one.
+    pub(super) nested: Vec<PathBuf>,
 }
 
 impl Folder {
@@ -36,6 +39,11 @@ impl Folder {
         Ok(folder)
     }
 
+    /// Returns a skipped directory or broken link, which may stand for any problem.
+    pub(super) fn skipped_directory(&self) -> Option<&PathBuf> {
+        self.skipped.iter().find(|path| !path.is_file())
+    }
+
     fn add_entries(&mut self, dir: &Path, depth: usize) -> anyhow::Result<()> {
         for path in entries(dir)? {
             if is_json(&path) {
@@ -46,6 +54,9 @@ impl Folder {
             } else if path.is_dir() && !is_problem(&path, depth)? {
                 self.add_subfolder(path, depth)?;
             } else if path.is_dir() || archives::is_archive(&path) {
+                if path.is_dir() && is_plain_folder(&path) {
+                    self.add_parts_of_plain_folder(&path, depth)?;
+                }
                 self.add(default_id(&path), path)?;
             } else if !path.exists() {
                 // A broken link may have led to a problem.
@@ -62,8 +73,23 @@ impl Folder {
             self.add_entries(&dir, depth - 1)?;
         }
         if self.problems.len() == problems {
-            self.skipped.truncate(skipped);
+            self.nested.extend(self.skipped.drain(skipped..));
             self.skipped.push(dir);
+        }
+        Ok(())
+    }
+
+    /// A subfolder of problems looks like one plain folder once its packages are missing.
+    fn add_parts_of_plain_folder(&mut self, dir: &Path, depth: usize) -> anyhow::Result<()> {
+        for path in entries(dir)?.into_iter().filter(|path| path.is_dir()) {
+            if entries(&path)?.is_empty() {
+                self.skipped.push(path);
+                continue;
+            }
+            if depth > 0 {
+                self.add_parts_of_plain_folder(&path, depth - 1)?;
+            }
+            self.nested.push(path);
         }
         Ok(())
     }
@@ -107,6 +133,10 @@ fn is_problem(dir: &Path, depth: usize) -> anyhow::Result<bool> {
     Ok(!has_package(dir, depth)?
         && formats::find_foreign_problems(dir).is_empty()
         && plain::is_plain_test_folder(dir))
+}
+
+fn is_plain_folder(path: &Path) -> bool {
+    formats::detect(path).is_none() && plain::is_plain_test_folder(path)
 }
 
 fn has_package(dir: &Path, depth: usize) -> anyhow::Result<bool> {

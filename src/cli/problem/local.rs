@@ -127,15 +127,18 @@ impl LocalProblem {
         Ok(ContentHash::of(description.to_string().as_bytes()))
     }
 
-    /// Uploads the problem with these fields of the API, and does not wait for a job.
+    /// Uploads the problem with these fields of the API, and does not wait for a job. It gets the
+    /// `parameters` in its query, even if it is JSON.
     pub(super) fn send(
         &self,
         api: &Api,
         settings: &Map<String, Value>,
         source_hash: Option<ContentHash>,
+        parameters: &[(&str, &str)],
     ) -> anyhow::Result<ApiResponse> {
         let mut query = url::form_urlencoded::Serializer::new(String::new());
         query.extend_pairs(source_hash.map(|it| ("sourceHash", it.to_string())));
+        query.extend_pairs(parameters);
         let file = match &self.content {
             Content::Json(body) => {
                 let mut body = body.clone();

@@ -107,7 +107,7 @@ pub(super) fn uploaded(response: &Value, json: bool) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn warnings(all: &[impl Serialize]) {
+pub(super) fn warnings(all: &[impl Serialize]) {
     for warning in all {
         eprintln!("warning: {}", text(warning));
     }

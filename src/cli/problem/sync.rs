@@ -1,7 +1,8 @@
-//! `gavel problem sync`: makes the caller's problems on a server match a folder.
+//! `gavel problem sync`: makes the caller's problems on a server equal to a folder, or fails.
 //!
-//! **Invariants**: a problem is sent unless the server says that its version in use came from the
-//! same files. Nothing is deleted without `--delete`, or after any problem has failed.
+//! **Invariants**: a problem is sent unless its last sync had the same files. The server decides
+//! whether it may replace the version in use, also in a dry run. Nothing is deleted without
+//! `--delete`, after any problem has failed, or while a directory is skipped.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -11,8 +12,8 @@ use anstream::{eprintln, println};
 use anyhow::{anyhow, ensure};
 use gavel_api::Identity;
 use gavel_service::Scope;
+use gavel_service::problems::{EditConflict, ProblemError};
 use judging::ids::ContentHash;
-use judging::packages;
 use judging::tenants::OPERATOR_TENANT;
 use judging::urls::escaped;
 use serde::{Deserialize, Serialize};
@@ -30,9 +31,12 @@ use crate::client::api::{Api, parse, with_retries};
 pub(crate) struct Args {
     /// A folder with a directory, an archive or a JSON file for each problem
     dir: PathBuf,
-    /// Says what would be sent or deleted, and changes nothing
+    /// Has the server check everything, and changes nothing
     #[arg(long)]
     dry_run: bool,
+    /// Lets the folder win over whatever was changed on the server
+    #[arg(long)]
+    force: bool,
     /// Deletes your uploaded problems that the folder does not have
     #[arg(long)]
     delete: bool,
@@ -54,7 +58,10 @@ pub(crate) struct Args {
 struct RemoteProblem {
     id: String,
     package: ContentHash,
+    /// That of the version in use.
     source_hash: Option<ContentHash>,
+    /// That of the last sync.
+    synced_source_hash: Option<ContentHash>,
     visibility: String,
     uploaded: bool,
 }
@@ -95,7 +102,7 @@ struct Synchronisation<'a> {
     outcomes: Vec<Outcome>,
 }
 
-/// Returns 1 if a problem has failed.
+/// Returns 1 if a problem has failed, or if a deletion was withheld.
 pub(super) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     let folder = Folder::read(&args.dir)?;
     let mut sync = Synchronisation {
@@ -116,14 +123,26 @@ pub(super) fn run(args: &Args) -> anyhow::Result<ExitCode> {
             None => eprintln!("skipped: {reason}"),
         }
     }
-    // The problem that failed may be one of these under a new name.
-    let deletes = args.delete && sync.count(Status::Failed) == 0;
+    for path in &folder.nested {
+        let id = default_id(path);
+        if remote.remove(&id).is_some() {
+            let shown = text(&path.to_string_lossy());
+            sync.report(&id, Err(anyhow!("{shown} has no problem of its own")))?;
+        }
+    }
+    let obstacle = sync.obstacle_to_deleting(&folder);
+    let deletes = args.delete && obstacle.is_none();
     for problem in remote.values().filter(|it| it.uploaded) {
         let outcome = sync.remove(problem, deletes);
         sync.report(&problem.id, outcome)?;
     }
+    let withheld = obstacle.filter(|_| args.delete && sync.count(Status::Extra) > 0);
     sync.summarise();
-    Ok(ExitCode::from(u8::from(sync.count(Status::Failed) > 0)))
+    if let Some(reason) = &withheld {
+        eprintln!("nothing is deleted, because {reason}");
+    }
+    let has_failed = sync.count(Status::Failed) > 0 || withheld.is_some();
+    Ok(ExitCode::from(u8::from(has_failed)))
 }
 
 impl Synchronisation<'_> {
@@ -144,6 +163,11 @@ impl Synchronisation<'_> {
             me.scopes.contains(&Scope::Upload),
             "this needs a key with the scope upload; see GAVEL_KEY and --key-file"
         );
+        // Such a server would ignore `dryRun` and `replace`.
+        ensure!(
+            me.server_version.is_some(),
+            "the server is older than this command; upgrade it, or use its own release of gavel"
+        );
         let owner = escaped(me.tenant.as_deref().unwrap_or(OPERATOR_TENANT));
         let list = self.ask("GET", &format!("{PROBLEMS}?owner={owner}"), None, &[])?;
         let all: Vec<RemoteProblem> = parse(&list["problems"])?;
@@ -160,7 +184,11 @@ impl Synchronisation<'_> {
         ensure!(!id.contains('~'), "the id must not name a tenant");
         let local = LocalProblem::read(path, id, &self.args.waivers)?;
         let source_hash = local.source_hash()?;
-        let same = remote.filter(|it| self.has_same_files(it, path, source_hash));
+        let synced = remote.filter(|it| it.synced_source_hash == Some(source_hash));
+        let same = synced.filter(|it| it.source_hash == Some(source_hash));
+        if synced.is_some() && same.is_none() && !self.args.force {
+            return Err(ProblemError::Edited(EditConflict::UnchangedFiles).into());
+        }
         let visibility = self.args.visibility.as_ref();
         if same.is_some_and(|it| visibility.is_none_or(|wanted| *wanted == it.visibility)) {
             return Ok(Outcome::default());
@@ -170,7 +198,7 @@ impl Synchronisation<'_> {
             sent: same.is_none(),
             ..Outcome::default()
         };
-        if self.args.dry_run {
+        if self.args.dry_run && !outcome.sent {
             return Ok(outcome);
         }
         let address = format!("{PROBLEMS}/{}", escaped(id));
@@ -181,17 +209,20 @@ impl Synchronisation<'_> {
             if !is_json(path) {
                 settings.extend(self.args.waivers.settings());
             }
-            let response = with_retries(|| local.send(&self.api, &settings, Some(source_hash)))?;
+            let replace = if self.args.force { "forced" } else { "checked" };
+            let dry_run = self.args.dry_run.to_string();
+            let parameters = [("replace", replace), ("dryRun", dry_run.as_str())];
+            let send = || local.send(&self.api, &settings, Some(source_hash), &parameters);
+            let response = with_retries(send)?;
             imports::stored_version(&self.api, response.read()?)?
         } else {
             self.ask("PATCH", &address, Some(&settings.into()), &[])?
         };
+        let previous = version.get("previousHash");
+        let is_replaced = previous.is_some_and(|hash| *hash != version["hash"]);
         if version["changed"] == false {
             outcome.status = Status::Unchanged;
-        } else if version
-            .get("previousHash")
-            .is_some_and(|it| *it != version["hash"])
-        {
+        } else if is_replaced && !self.args.dry_run {
             match self.ask("GET", &format!("{address}/outdated"), None, &[]) {
                 Ok(outdated) => outcome.outdated = Some(outdated),
                 Err(error) => eprintln!(
@@ -204,26 +235,22 @@ impl Synchronisation<'_> {
         Ok(outcome)
     }
 
-    fn has_same_files(
-        &self,
-        remote: &RemoteProblem,
-        path: &Path,
-        source_hash: ContentHash,
-    ) -> bool {
-        if let Some(known) = remote.source_hash {
-            return known == source_hash;
+    /// Says why a problem that only the server has may still belong to the folder.
+    fn obstacle_to_deleting(&self, folder: &Folder) -> Option<String> {
+        if self.count(Status::Failed) > 0 {
+            return Some("a problem has failed".to_owned());
         }
-        // A package that came another way still has its own hash, unless it had to be converted.
-        // That hash would miss the files behind links.
-        self.args.waivers.linked.is_empty()
-            && packages::is_package(path)
-            && packages::content_hash(path).is_ok_and(|it| it == remote.package)
+        let shown = text(&folder.skipped_directory()?.to_string_lossy());
+        Some(format!(
+            "{shown} was skipped; restore its problems, or move it out of the folder"
+        ))
     }
 
     /// Handles a problem that the folder does not have.
     fn remove(&self, problem: &RemoteProblem, deletes: bool) -> anyhow::Result<Outcome> {
-        if deletes && !self.args.dry_run {
-            let address = format!("{PROBLEMS}/{}", escaped(&problem.id));
+        if deletes {
+            let dry_run = self.args.dry_run;
+            let address = format!("{PROBLEMS}/{}?dryRun={dry_run}", escaped(&problem.id));
             let tag = format!("\"{}\"", problem.package);
             self.ask("DELETE", &address, None, &[("If-Match", &tag)])?;
         }
@@ -256,10 +283,16 @@ impl Synchronisation<'_> {
         match (outcome.status, &outcome.version) {
             (Status::Unchanged, _) => {}
             (Status::Failed, _) => eprintln!("{id}: failed: {}", text(&outcome.error)),
+            (Status::New, Some(version)) if self.args.dry_run => {
+                println!("{id}: would be created");
+                show::warnings(items(&version["warnings"]));
+            }
+            (_, Some(version)) if self.args.dry_run => {
+                println!("{id}: would be changed");
+                show::warnings(items(&version["warnings"]));
+            }
             (_, Some(version)) => show::uploaded(version, false)?,
-            (Status::New, None) => println!("{id}: would be created"),
-            (Status::Changed, None) if outcome.sent => println!("{id}: would be sent"),
-            (Status::Changed, None) => println!("{id}: would get another visibility"),
+            (Status::New | Status::Changed, None) => println!("{id}: would get another visibility"),
             (Status::Extra, None) => println!("{id}: is not in the folder"),
             (Status::Deleted, None) if self.args.dry_run => println!("{id}: would be deleted"),
             (Status::Deleted, None) => println!("{id}: is deleted"),
@@ -308,10 +341,8 @@ impl Synchronisation<'_> {
                 );
             }
         }
-        match (self.count(Status::Extra), self.args.delete) {
-            (0, _) => {}
-            (_, true) => println!("nothing is deleted, because a problem has failed"),
-            (_, false) => println!("to delete those that are not in the folder, add --delete"),
+        if self.count(Status::Extra) > 0 && !self.args.delete {
+            println!("to delete those that are not in the folder, add --delete");
         }
     }
 }

@@ -95,6 +95,6 @@ pub(super) fn run(args: &Args) -> anyhow::Result<()> {
         .canonicalize()
         .with_context(|| format!("failed to read {shown}"))?;
     let problem = LocalProblem::read(&args.path, &default_id(&path), &args.waivers)?;
-    let response = problem.send(&api, &args.settings(), None)?;
+    let response = problem.send(&api, &args.settings(), None, &[])?;
     imports::finish(&api, response.read()?, !args.no_wait, args.json)
 }

@@ -1,5 +1,7 @@
 //! `gavel problem sync` with the key of a tenant's service.
 
+mod conflicts;
+
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -119,7 +121,7 @@ fn three_hundred_unchanged_problems_send_no_package() {
 }
 
 #[test]
-fn every_form_of_a_problem_is_sent_once_and_again_when_either_side_changes() {
+fn every_form_of_a_problem_is_sent_once_and_again_when_forced() {
     let site = Site::start();
     let dir = site.dir();
     let elsewhere = tempfile::tempdir().unwrap();
@@ -151,21 +153,25 @@ fn every_form_of_a_problem_is_sent_once_and_again_when_either_side_changes() {
     // A version that has come another way has no source hash.
     site.send("PATCH problems/sum", &json!({"name": "Edited"}));
     site.send("PATCH problems/typed", &json!({"visibility": "tenant"}));
-    site.sync("", "sum:changed*");
+    site.sync("", "sum:failed");
+    site.sync("--force", "sum:changed*");
     assert_eq!(site.send("GET problems/sum", &Value::Null)["name"], "sum");
     let others = "built:changed packed:changed plain:changed sum:changed";
     site.sync("--visibility tenant", others);
     site.sync("--visibility tenant", "");
     let pupil = Caller::of(&admin(&site.server.data(), "user add site/pupil"));
     let seen = pupil.get(site.server.url(), "problems/sum").json();
-    has(&seen, &json!({"id": "sum", "sourceHash": null}));
+    has(
+        &seen,
+        &json!({"id": "sum", "sourceHash": null, "syncedSourceHash": null}),
+    );
 
     Package::new(&dir, "same", 64).testcase("secret/1", "1\n", "1\n");
     Package::new(&dir, "converted", 64).testcase("secret/1", "1\r\n", "1\r\n");
     for id in ["same", "converted"] {
         site.run("upload", &dir.join(id), 0);
     }
-    site.sync("", "converted:unchanged*");
+    site.sync("", "converted:unchanged* same:unchanged*");
     site.sync("", "");
 }
 
@@ -237,13 +243,48 @@ fn only_own_problems_are_deleted_and_only_when_asked_and_nothing_has_failed() {
     remove("more/kept.json");
     assert!(site.run("sync --delete", &dir.join("more"), 2)[1].contains("has no problems"));
     assert_eq!(site.ids(), "kept old used");
+    fs::remove_dir(dir.join("more")).unwrap();
 
     let contest = json!({"name": "C", "startTime": "2047-01-09T09:00:00Z", "duration": "1h",
         "problems": [{"id": "used"}]});
     assert!(site.send("POST contests", &contest)["id"].is_string());
     remove("used.json");
+    site.sync("--delete --dry-run", "old:deleted used:failed");
+    assert_eq!(site.ids(), "kept old used");
     site.sync("--delete", "old:deleted used:failed");
     assert_eq!(site.ids(), "kept used");
     store("old");
     site.sync("", "old:new* used:extra");
+}
+
+#[test]
+fn nothing_is_deleted_while_a_directory_is_skipped() {
+    let site = Site::start();
+    let dir = site.dir();
+    let empty = |name: &str| {
+        fs::remove_dir_all(dir.join(name)).unwrap();
+        fs::create_dir(dir.join(name)).unwrap();
+    };
+    write(&dir, "kept.json", &json_problem("kept").to_string());
+    sum(&dir.join("week1"));
+    write(&dir, "week1/echo/1.in", "1\n");
+    write(&dir, "week1/echo/1.out", "1\n");
+    site.sync("", "echo:new* kept:new* sum:new*");
+
+    // Without its package, the subfolder looks like one plain folder.
+    empty("week1/sum");
+    site.sync("--delete --dry-run", "week1:new* sum:failed echo:failed");
+    empty("week1/echo");
+    site.sync("--delete", "echo:failed sum:failed");
+    empty("week1");
+    for flags in ["--delete", "--delete --force"] {
+        let [_, log] = site.run(&format!("sync {flags}"), &dir, 1);
+        assert!(log.contains("week1 was skipped"), "{log}");
+    }
+    site.sync("", "echo:extra sum:extra");
+    assert_eq!(site.ids(), "echo kept sum");
+
+    fs::remove_dir(dir.join("week1")).unwrap();
+    write(&dir, "package.json", "{}");
+    site.sync("--delete", "echo:deleted sum:deleted");
 }

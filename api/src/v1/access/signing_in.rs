@@ -64,6 +64,8 @@ pub struct Identity {
     /// `whoami` returns it, for a session or a password.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     draft_key: Option<Secret>,
+    /// The version of the server.
+    pub server_version: Option<String>,
     /// Warnings about unknown fields in the request body.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     warnings: Vec<String>,
@@ -149,6 +151,7 @@ pub(crate) fn identity(system: &System, caller: Caller, open: bool) -> Identity 
         address: caller.address.map(|address| address.to_string()),
         expires_at: caller.expires_at.map(times::iso),
         draft_key: None,
+        server_version: Some(env!("CARGO_PKG_VERSION").to_owned()),
         warnings: Vec::new(),
     }
 }

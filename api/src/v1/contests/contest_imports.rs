@@ -125,7 +125,7 @@ pub(crate) async fn contest(
                 query.ignore_leftovers == Some(true),
                 query.waive.as_deref().unwrap_or_default(),
             ),
-            pass_fail: false,
+            ..ProblemImportOptions::default()
         },
         replace_problems: query.replace_problems == Some(true),
         tenant: query.tenant,

@@ -19,8 +19,8 @@ use actix_web::{HttpMessage, HttpRequest, HttpResponse, HttpResponseBuilder, web
 use futures_util::{Stream, StreamExt};
 use gavel_server::system::System;
 use gavel_service::problems::{
-    ArchiveContents, ProblemImportOptions, Trial, UploadedView, VersionPrecondition, VersionSource,
-    reject_free_problem_set_xml,
+    ArchiveContents, ProblemImportOptions, Replacement, Trial, UploadMode, UploadedView,
+    VersionPrecondition, VersionSource, reject_free_problem_set_xml,
 };
 use gavel_service::{Caller, Refusal};
 use judging::definitions::{self, Comparison, ProblemBody, Visibility};
@@ -77,9 +77,24 @@ pub(crate) struct UploadQuery {
     /// Accepts only these unused or missing files and directories, separated by commas.
     waive: Option<String>,
     /// Your own hash of what you send, as 64 hexadecimal digits. The problem shows it while the
-    /// resulting version is in use. It is the only parameter that a JSON problem takes.
+    /// resulting version is in use. A JSON problem takes only this parameter and the next two.
     #[param(value_type = Option<String>, pattern = "^[0-9a-fA-F]{64}$")]
     source_hash: Option<ContentHash>,
+    /// Keeps no part of the version in use. `checked` gets `problem_edited` instead of undoing a
+    /// change that was made on the server and that matters. `forced` undoes it.
+    #[param(inline)]
+    replace: Option<Replacement>,
+    /// Checks and tries the problem as usual, and stores nothing.
+    dry_run: Option<bool>,
+}
+
+impl UploadQuery {
+    fn mode(&self) -> UploadMode {
+        UploadMode {
+            replace: self.replace,
+            dry_run: self.dry_run == Some(true),
+        }
+    }
 }
 
 impl From<UploadQuery> for ProblemBody {
@@ -114,7 +129,7 @@ impl From<UploadQuery> for ProblemBody {
         description = "the problem or an archive; application/zip and multipart/form-data work too"),
     responses(
         (status = 201, body = UploadStored, description = "a new version"),
-        (status = 200, body = UploadStored, description = "this version already exists; see `changed` and `previousHash`"),
+        (status = 200, body = UploadStored, description = "this version already exists, or it is a dry run; see `changed` and `previousHash`"),
         (status = 202, body = UploadAccepted, description = "the job at `Location` is building the tests or trying the programs"),
         (status = 409, body = ErrorBody), (status = 412, body = ErrorBody),
         (status = 400, body = ErrorBody), (status = 413, body = ErrorBody),
@@ -133,12 +148,17 @@ pub(crate) async fn upload(
             query.ignore_leftovers == Some(true),
             query.waive.as_deref().unwrap_or_default(),
         ),
+        mode: query.mode(),
     };
     let service = system.service();
     let settings = ProblemBody::from(query.into_inner());
     let stage = if bodies::is_of_type(&request, "application/json") {
         let (problem, _reservation) = read_json(&system, &caller, &request, body).await?;
-        if settings != ProblemBody::default() || choices != ProblemImportOptions::default() {
+        let bare = ProblemImportOptions {
+            mode: choices.mode,
+            ..ProblemImportOptions::default()
+        };
+        if settings != ProblemBody::default() || choices != bare {
             let message = "the query is only for archives; put these settings into the JSON body";
             return Err(ApiError::new(Code::InvalidRequest, message));
         }
@@ -181,13 +201,17 @@ pub(crate) async fn upload(
 
 /// Returns the parameter `sourceHash`, which the handler has validated.
 pub(super) fn source_hash(request: &HttpRequest) -> Option<ContentHash> {
+    upload_query(request)?.source_hash
+}
+
+fn upload_query(request: &HttpRequest) -> Option<UploadQuery> {
     let query = web::Query::<UploadQuery>::from_query(request.query_string());
-    query.ok()?.source_hash
+    query.ok().map(web::Query::into_inner)
 }
 
 /// Begins the response for a version that is now in use.
 pub(crate) fn stored(view: &UploadedView) -> HttpResponseBuilder {
-    let status = if view.created {
+    let status = if view.created && !view.dry_run {
         StatusCode::CREATED
     } else {
         StatusCode::OK
@@ -241,8 +265,13 @@ pub(super) async fn stage_and_store(
 ) -> Result<Stage, Refusal> {
     let service = system.service();
     let here = system.judge_environment();
+    let is_upload = !matches!(source, VersionSource::Edit { .. });
     let mut pending = service.stage_version(caller, source, expected).await?;
-    pending.source_hash = source_hash(request);
+    if let Some(query) = upload_query(request).filter(|_| is_upload) {
+        pending.source_hash = query.source_hash;
+        pending.mode = query.mode();
+    }
+    service.check_replacement(caller, &mut pending).await?;
     let wait = problem_imports::trial_wait(request);
     if service.try_version(here, &mut pending, wait).await? != Trial::Passed {
         let job = service.continue_trial_as_job(caller, pending).await?;
@@ -251,6 +280,10 @@ pub(super) async fn stage_and_store(
     service
         .attach_import_report(here, &mut pending, BTreeSet::new())
         .await?;
+    if pending.mode.dry_run {
+        let preview = service.preview_version(caller, pending).await?;
+        return Ok(Stage::Stored(preview));
+    }
     let stored = service.store_version(caller, pending).await;
     system.start_measuring_time_limits();
     stored.map(Stage::Stored)

@@ -13,7 +13,7 @@ use gavel_server::system::System;
 use gavel_service::jury::views::rejudgings::OutdatedVerdicts;
 use gavel_service::paging::PageQuery;
 use gavel_service::problems::{ProblemError, ProblemUses, VersionList};
-use gavel_service::{Refusal, Service};
+use gavel_service::{Caller, Refusal, Service};
 use judging::ids::{ContentHash, ProblemId};
 use serde::Deserialize;
 use utoipa::IntoParams;
@@ -28,12 +28,16 @@ const PIECE_BYTES: u64 = 256 << 10;
 
 /// The query of a deletion.
 #[derive(Debug, Deserialize, IntoParams)]
+#[serde(rename_all = "camelCase")]
 #[into_params(parameter_in = Query)]
 pub(crate) struct DeleteQuery {
     /// Deletes it even if an ended contest, an open rejudging or a queued submission uses it.
     /// Results stay, and judging without it ends as JE.
     #[serde(default)]
     force: bool,
+    /// Responds as the deletion would, and deletes nothing.
+    #[serde(default)]
+    dry_run: bool,
 }
 
 /// The query of a download.
@@ -119,12 +123,7 @@ pub(crate) async fn delete(
     query: web::Query<DeleteQuery>,
 ) -> Result<HttpResponse, ApiError> {
     let id = ProblemId(id.into_inner());
-    system
-        .service()
-        .delete_problem(&caller, &id, None, query.force)
-        .await?;
-    system.start_measuring_time_limits();
-    Ok(HttpResponse::NoContent().finish())
+    delete_versions(&system, &caller, &id, None, &query).await
 }
 
 /// Deletes one uploaded version of a problem. If it was active, the previous version becomes
@@ -141,11 +140,25 @@ pub(crate) async fn delete_version(
     let (id, version) = path.into_inner();
     let id = ProblemId(id);
     let only = Some(hash(&version)?);
-    system
-        .service()
-        .delete_problem(&caller, &id, only, query.force)
-        .await?;
-    system.start_measuring_time_limits();
+    delete_versions(&system, &caller, &id, only, &query).await
+}
+
+async fn delete_versions(
+    system: &System,
+    caller: &Caller,
+    id: &ProblemId,
+    only: Option<ContentHash>,
+    query: &DeleteQuery,
+) -> Result<HttpResponse, ApiError> {
+    let service = system.service();
+    let force = query.force;
+    if query.dry_run {
+        let preview = service.preview_problem_deletion(caller, id, only, force);
+        preview.await?;
+    } else {
+        service.delete_problem(caller, id, only, force).await?;
+        system.start_measuring_time_limits();
+    }
     Ok(HttpResponse::NoContent().finish())
 }
 

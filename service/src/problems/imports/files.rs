@@ -19,7 +19,7 @@ use tokio::sync::{Notify, Semaphore, watch};
 use super::status::JobRecord;
 use super::untried::Untried;
 use crate::Refusal;
-use crate::problems::UploadedView;
+use crate::problems::{UploadMode, UploadedView};
 
 const DESCRIPTION: &str = "job.json";
 /// An empty file that says that all tests are durable.
@@ -59,6 +59,8 @@ pub(super) struct Description {
     /// The client's hash of what it has sent.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) source_hash: Option<ContentHash>,
+    #[serde(default)]
+    pub(super) mode: UploadMode,
     /// The disk space of the unfinished package.
     pub(super) bytes: u64,
     /// The state of the problem at the start, by which later changes are detected.

@@ -229,6 +229,7 @@ impl ImportRunner {
         );
         let mut pending = self.stage(job, &caller).await?;
         pending.source_hash = description.source_hash;
+        pending.mode = description.mode;
         // A trial may take long, and must not delay the owner's other changes.
         pending.turn = None;
         let progress = ProgressSender::default();
@@ -239,6 +240,7 @@ impl ImportRunner {
             reason = self.follow(job, record, &progress) => return Err(reason.into()),
         }
         pending.turn = Some(service.problems_turn(&record.owner).await?);
+        service.check_replacement(&caller, &mut pending).await?;
         let here = self.environment.as_deref();
         let built = Arc::clone(job);
         let tools = here.map(JuryTools::of);
@@ -249,6 +251,13 @@ impl ImportRunner {
         service
             .attach_import_report(here, &mut pending, missing.await?.unwrap_or_default())
             .await?;
+        if description.mode.dry_run {
+            let preview = service.preview_version(&caller, pending).await?;
+            let mut ended = record.clone();
+            ended.succeed(preview.clone());
+            service.write_job(&ended).await?;
+            return Ok(preview);
+        }
         let mut held = service.hold_version(pending).await?;
         held.pending
             .warnings
@@ -346,6 +355,7 @@ fn copy(service: &Service, job: &ImportJob) -> Result<ConvertedProblem, Refusal>
         plan: BuildPlan::default(),
         origin: description.origin.clone(),
         source_hash: None,
+        mode: description.mode,
         settings: serde_json::from_value(description.settings.clone())
             .map_err(|error| Refusal::internal("read an import job", &error))?,
         warnings: [of_build, description.warnings.clone()].concat(),

@@ -19,7 +19,9 @@ use crate::commands::retrying;
 use crate::operations::audit;
 use crate::problems::quota::disk_bytes;
 use crate::problems::sources::broken;
-use crate::problems::{ConvertedProblem, ProblemError, Turn, VersionPrecondition, blocking};
+use crate::problems::{
+    ConvertedProblem, ProblemError, Replacement, Turn, VersionPrecondition, blocking,
+};
 use crate::requests::RequestStep;
 use crate::{Caller, Refusal, Service};
 
@@ -75,6 +77,9 @@ impl Service {
         expected: VersionPrecondition,
         turn: Turn,
     ) -> Result<StartedImport, Refusal> {
+        if problem.mode.replace == Some(Replacement::Checked) {
+            self.check_no_edit_is_being_tried(&problem.id).await?;
+        }
         let service = Arc::clone(self);
         let by = caller.clone();
         let (mut new, problem) =
@@ -136,7 +141,7 @@ impl Service {
         ));
         tx.set(&new.record.key(), &new.record);
         step.finish(&mut tx, input, &new.record.id);
-        for competitor in competitors {
+        for competitor in competitors.iter().filter(|_| !new.mode.dry_run) {
             tx.set(
                 &competitor.cancellation_key(),
                 &"the problem was uploaded again".to_owned(),
@@ -271,7 +276,9 @@ impl Service {
             last_change,
             visibility,
             problem.origin.as_ref().map(|it| &it.waiver),
-            untried
+            untried,
+            problem.source_hash,
+            problem.mode
         ]);
         Ok(Description {
             record: JobRecord {
@@ -303,6 +310,7 @@ impl Service {
             origin: problem.origin.clone(),
             untried,
             source_hash: problem.source_hash,
+            mode: problem.mode,
             bytes: disk_bytes(problem.dir.path()),
             last_change,
             visibility,

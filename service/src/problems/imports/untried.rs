@@ -24,6 +24,8 @@ use crate::{Caller, Refusal, Service};
 pub(super) struct Untried {
     pub(super) is_edit: bool,
     is_package: bool,
+    #[serde(default)]
+    is_partial: bool,
     source_format: Option<String>,
     show_failed_testcase: Option<bool>,
 }
@@ -57,11 +59,13 @@ impl Service {
             warnings: pending.warnings,
             origin: pending.origin,
             source_hash: pending.source_hash,
+            mode: pending.mode,
         };
         let base = pending.base.map(|it| it.hash);
         let untried = Untried {
             is_edit: base.is_some(),
             is_package: pending.is_package,
+            is_partial: pending.is_partial,
             source_format: pending.source_format,
             show_failed_testcase: pending.show_failed_testcase,
         };
@@ -120,6 +124,8 @@ impl Service {
             is_package: untried.is_package,
             source_format: untried.source_format.clone(),
             source_hash: None,
+            mode: description.mode,
+            is_partial: untried.is_partial,
             origin: description.origin.clone(),
             report: None,
             warnings: description.warnings.clone(),

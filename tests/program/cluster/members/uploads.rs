@@ -196,6 +196,8 @@ fn a_sync_at_one_gateway_sends_nothing_that_another_has_received() {
     }
     let dir = fixture.dir.join("synchronised");
     let package = Package::new(&dir, "twin", 64);
+    // A solution would be tried on the converted tests, and this cluster has no judgehost.
+    std::fs::remove_dir_all(dir.join("twin/submissions")).unwrap();
     let sync = |gateway: &Member| {
         let line = format!("problem sync --json --url {}", gateway.url());
         let output = gavel(&line).arg(&dir).output().unwrap();
