@@ -1,5 +1,7 @@
 //! A random edit changes what it names, and leaves every other part equal.
 
+mod syncing;
+
 use serde_json::{Value, json};
 
 use super::formats::Format;
