@@ -7,7 +7,7 @@ use std::{fs, io};
 
 use judging::packages::plain::copying::create_parent;
 use judging::packages::{
-    MAX_IO_FILES_BYTES, MAX_SUBMISSION_BYTES, PackageError, output_mib_for_answer,
+    MAX_IO_FILES_BYTES, MAX_SUBMISSION_BYTES, Originals, PackageError, output_mib_for_answer,
 };
 use judging::yaml;
 use serde::{Deserialize, Serialize};
@@ -21,6 +21,8 @@ use super::writer::yaml::document;
 pub(crate) const MIB: u64 = 1 << 20;
 /// The file with [`Pending`]. Only an unfinished package has it.
 pub(crate) const PENDING_FILE: &str = "import_pending.json";
+/// The directory in [`WORK_DIR`] with the originals of the test data that was converted.
+pub(crate) const ORIGINALS_DIR: &str = "originals";
 /// The output limit if the format has none. A checker may accept outputs that are much longer than
 /// the jury's answer.
 const DEFAULT_OUTPUT_BYTES: u64 = 64 * MIB;
@@ -35,7 +37,8 @@ pub(crate) struct Pending {
 }
 
 /// Publishes the public inputs, raises the output limit above the largest answer, and removes
-/// [`WORK_DIR`]. Call it after every conversion, once the plan has been run. Blocks.
+/// [`WORK_DIR`]. The [`Originals`] of converted test data go beside the package. Call it after
+/// every conversion, once the plan has been run. Blocks.
 ///
 /// # Errors
 /// [`PackageError`] if the package cannot be read or written.
@@ -75,6 +78,7 @@ fn apply(package: &Path, pending: &Pending, settings: &str) -> io::Result<()> {
         }
     }
     let work = package.join(WORK_DIR);
+    Originals::beside(package).take_from(&work.join(ORIGINALS_DIR))?;
     fs::create_dir_all(&work)?;
     fs::write(work.join("problem.yaml"), settings)?;
     fs::rename(work.join("problem.yaml"), package.join("problem.yaml"))?;

@@ -49,8 +49,9 @@ pub fn importer(format: &str, data: &[u8]) {
         max_bytes: 16 << 20,
         ..Options::default()
     };
-    if convert(&root.join(problem), target.path(), &options).is_ok() {
-        let _ = finish_conversion(target.path()).and_then(|()| load(target.path()));
+    let package = target.path().join("package");
+    if convert(&root.join(problem), &package, &options).is_ok() {
+        let _ = finish_conversion(&package).and_then(|()| load(&package));
     }
     fs::write(&path, original).expect("a file can be written");
 }

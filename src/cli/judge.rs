@@ -125,7 +125,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     config.paths.problems = Vec::new();
     let cache = Cache::open(args.cache.as_deref(), scratch.path());
     let opened = open(args, &config, cache.path(), scratch.path())?;
-    actix::System::new().block_on(judge(args, &config, &cache, opened, files))
+    actix::System::new().block_on(judge(args, &config, &cache, scratch.path(), opened, files))
 }
 
 /// Prints the result, and returns the exit code.
@@ -225,6 +225,7 @@ async fn judge(
     args: &Args,
     config: &Config,
     cache: &Cache,
+    scratch: &Path,
     (located, passed): (Located, Option<Passed>),
     files: Vec<SourceFile>,
 ) -> anyhow::Result<ExitCode> {
@@ -241,7 +242,7 @@ async fn judge(
     let judged = async {
         let environment = &system.expect_judging().environment;
         let pending = PendingReport::new(JuryTools::of(environment), &located);
-        let passed = match &located.converted {
+        let mut passed = match &located.converted {
             Some(converted) => {
                 let importer = Importer::new(cache.path(), &args.plain, args.json);
                 let built = importer.complete(environment, &located.root, converted);
@@ -253,6 +254,10 @@ async fn judge(
             }
             None => passed.context("the package was not read")?,
         };
+        let chosen = super::trial::choose_test_data(environment, &mut passed, scratch).await;
+        if let Some(warning) = chosen.map_err(|refusal| anyhow!(refusal.message))? {
+            anstream::eprintln!("warning: {}", table::plain(&warning));
+        }
         let report = describe(args, &passed, pending);
         let problem = passed.package.id.clone();
         system.problems.insert(Arc::new(passed.package));

@@ -6,7 +6,7 @@ mod trial;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use actors::judge::preflight::{self, TrialResult, Unjudgeable};
+use actors::judge::preflight;
 use actors::judge::tools::JuryTools;
 use anyhow::{Context, anyhow};
 use gavel_config::layers::{self, ConfigSources};
@@ -80,6 +80,15 @@ impl Findings {
             message: table::plain(&refusal.message).into_owned(),
         });
     }
+}
+
+/// What a package must have besides passing the gate.
+#[derive(Clone, Copy)]
+struct Demands {
+    /// A folder without settings gets a default time limit instead.
+    time_limit: bool,
+    /// A problem whose tests are not built cannot be tried.
+    trial: bool,
 }
 
 /// What all problems are linted with.
@@ -227,67 +236,59 @@ impl<'a> Linter<'a> {
             converted: None,
         };
         let pending = PendingReport::new(self.tools.clone(), &located);
-        let passed = check_attachments(dir, &self.leniency).map_err(OpenError::from);
-        let has_settings = has_problem_config_file(dir);
-        let passed = passed.and(self.pass(package, None, pending, scratch.path(), has_settings));
-        let passed = passed.and_then(|it| self.try_programs(&it));
+        let has_attachments = check_attachments(dir, &self.leniency).map_err(OpenError::from);
+        let demands = Demands {
+            time_limit: has_problem_config_file(dir),
+            trial: has_attachments.is_ok(),
+        };
+        let passed = self.pass(package, None, pending, scratch.path(), demands);
+        let passed = has_attachments.and(passed);
         if let Err(refusal) = passed {
             findings.refuse(name_of(dir).into(), refusal);
         }
         Ok(findings)
     }
 
-    /// Passes a package through the gate and prints its report, also if it is refused. A folder
-    /// without settings gets a default time limit.
+    /// Passes a package through the gate and the trial. Prints its report, also if it is refused.
     fn pass(
         &self,
         package: ProblemPackage,
         origin: Option<&ImportOrigin>,
         pending: PendingReport,
         scratch: &Path,
-        needs_time_limit: bool,
+        demands: Demands,
     ) -> Result<ProblemPackage, OpenError> {
         let (passed, answer) = match self.opening().pass(package.clone(), origin, scratch) {
-            Ok(passed) => (passed, Ok(())),
+            Ok(mut passed) => {
+                let answer = self.try_programs(&mut passed, scratch, demands);
+                (passed, answer)
+            }
             Err(refusal) => {
                 let origin = ImportOrigin::of_package(&package)?;
                 (Passed { package, origin }, Err(refusal))
             }
         };
         self.show(&passed.package, &pending.finish(&passed));
-        answer?;
-        match preflight::check_without_sandbox(&passed.package) {
-            Err(Unjudgeable { code, message })
-                if needs_time_limit || !passed.package.lacks_time_limit() =>
-            {
-                Err(OpenError { code, message })
-            }
-            _ => Ok(passed.package),
+        for warning in answer? {
+            note(&warning);
         }
+        Ok(passed.package)
     }
 
-    /// Gives the answer of a trial, or a note if this machine cannot run one.
-    fn try_programs(&self, package: &ProblemPackage) -> Result<(), OpenError> {
-        if !trial::is_needed(package) {
-            return Ok(());
+    /// Gives the answer of a trial, with its warnings.
+    fn try_programs(
+        &self,
+        passed: &mut Passed,
+        scratch: &Path,
+        demands: Demands,
+    ) -> Result<Vec<String>, OpenError> {
+        if demands.time_limit || !passed.package.lacks_time_limit() {
+            preflight::check_without_sandbox(&passed.package)?;
         }
-        let result = match super::data_directory::scratch("gavel-lint-") {
-            Ok(scratch) => trial::run(package.clone(), scratch.path()),
-            Err(error) => TrialResult::Interrupted(format!("{error:#}")),
-        };
-        let warning = match result {
-            TrialResult::Unable(why) | TrialResult::Interrupted(why) => Some(format!(
-                "{}: its programs were not tried: {why}",
-                package.id
-            )),
-            // It gets the default time limit.
-            TrialResult::NoTimeLimit(_) if package.lacks_time_limit() => None,
-            result => result
-                .conclude(package, Some(&self.args.plain.waiver()))
-                .map_err(|Unjudgeable { code, message }| OpenError { code, message })?,
-        };
-        warning.as_deref().into_iter().for_each(note);
-        Ok(())
+        if !demands.trial || !trial::is_needed(&passed.package) {
+            return Ok(Vec::new());
+        }
+        trial::run(passed, &self.args.plain.waiver(), scratch)
     }
 
     fn opening(&self) -> Opening {
@@ -323,17 +324,21 @@ impl<'a> Linter<'a> {
             formats::finish_conversion(&located.root)?;
         }
         let package = load_with(&located.root, &AllowedDeviations::default())?;
-        let passed = self.pass(package, located.origin.as_ref(), pending, scratch, true);
-        if let Some(origin) = located.origin {
-            origin.check_no_verdict_affecting_loss(&name, &self.args.plain.waiver())?;
-        }
+        let origin = located.origin.as_ref();
+        let waiver = self.args.plain.waiver();
+        let is_complete = origin.map_or(Ok(()), |origin| {
+            origin.check_no_verdict_affecting_loss(&name, &waiver)
+        });
+        let has_tests = located.converted.is_none_or(|it| it.plan.is_empty());
+        let demands = Demands {
+            time_limit: true,
+            trial: is_complete.is_ok() && missing.is_empty() && has_tests,
+        };
+        let passed = self.pass(package, origin, pending, scratch, demands);
+        is_complete?;
         let package = passed?;
         if missing.is_empty() {
-            let has_tests = located.converted.is_none_or(|it| it.plan.is_empty());
-            if has_tests {
-                return self.try_programs(&package);
-            }
-            if trial::is_needed(&package) {
+            if !has_tests && trial::is_needed(&package) {
                 note(&format!(
                     "{name}: its programs were not tried, because its tests are not built"
                 ));

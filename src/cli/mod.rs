@@ -34,6 +34,7 @@ mod scoreboard;
 pub(crate) mod serve;
 pub(crate) mod submit;
 pub(crate) mod table;
+mod trial;
 mod usage;
 mod user;
 pub(crate) mod validate_output;

@@ -13,12 +13,10 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::Arc;
 
-use actors::judge::preflight::{TrialResult, Unjudgeable, run_preflight};
 use anyhow::{Context, bail};
 use futures_util::stream::{self, StreamExt};
 use judging::expectations::Glob;
 use judging::packages::ProblemPackage;
-use judging::packages::report::WaivedImportFindings;
 use tempfile::TempDir;
 use tokio::sync::Semaphore;
 
@@ -27,7 +25,7 @@ use self::show::Show;
 use super::cache::Cache;
 use super::commands::{INTERRUPTED, OWN_FAILURE};
 use super::importing::Importer;
-use super::plain::{Opening, PlainArgs, Validating};
+use super::plain::{OpenError, Opening, PlainArgs, Validating};
 use crate::process::logging;
 use crate::process::signals::Signals;
 use gavel_config::layers;
@@ -244,7 +242,6 @@ async fn all(system: &System, args: &Args, opener: &Opener) -> anyhow::Result<Ex
     let verified = RefCell::new(Vec::new());
     let broken = RefCell::new(Vec::new());
     let failed = RefCell::new(None);
-    let waiver = args.plain.waiver();
     let refuse = |why: BrokenPackageResult| {
         show.broken(&why);
         broken.borrow_mut().push(why);
@@ -255,7 +252,7 @@ async fn all(system: &System, args: &Args, opener: &Opener) -> anyhow::Result<Ex
             .open(&system.expect_judging().environment, path)
             .await
         {
-            Ok(opened) => match one(&context, &show, opened, &waiver).await {
+            Ok(opened) => match one(&context, &show, opened).await {
                 Ok(Ok(done)) => {
                     show.inputs(&done);
                     verified.borrow_mut().push(done);
@@ -278,7 +275,6 @@ async fn one(
     context: &VerifyContext<'_>,
     show: &Show,
     opened: Opened,
-    waiver: &WaivedImportFindings,
 ) -> anyhow::Result<Result<Verified, BrokenPackageResult>> {
     let Opened {
         package,
@@ -286,6 +282,7 @@ async fn one(
         unpacked,
         built,
         report,
+        tried,
     } = opened;
     show.opened(&package, &context.options);
     context.system.problems.insert(package.clone());
@@ -293,11 +290,6 @@ async fn one(
     let done = PackageVerifier::new(context, package.clone(), shown, &notify)
         .verify()
         .await;
-    // A submission with an unexpected verdict says more about a checker than its trial does.
-    let tried = match &done {
-        Ok(done) if done.is_ok() => try_checker(context.system, &package, waiver).await,
-        _ => Ok(()),
-    };
     if context.options.submissions.is_empty() {
         note_statements(context.system, &package).await;
     }
@@ -308,12 +300,20 @@ async fn one(
         let _ = supervision::blocking(move || std::fs::remove_dir_all(dir)).await;
     }
     let mut done = done?;
-    if let Err(Unjudgeable { code, message }) = tried {
-        return Ok(Err(BrokenPackageResult {
-            problem: done.problem,
-            code: code.to_owned(),
-            message,
-        }));
+    match tried {
+        Ok(warnings) => done.warnings.extend(warnings),
+        // The submissions with unexpected verdicts say more than the trial, so they stay in view.
+        Err(OpenError { message, .. }) if !done.is_ok() => {
+            done.warnings
+                .push(format!("a server would refuse it: {message}"));
+        }
+        Err(OpenError { code, message }) => {
+            return Ok(Err(BrokenPackageResult {
+                problem: done.problem,
+                code: code.to_owned(),
+                message,
+            }));
+        }
     }
     done.report = Some(report);
     if done.counts.as_promised + done.counts.violated == 0 && !package.kind.submit_answer {
@@ -326,18 +326,6 @@ async fn one(
     let skipped = built.skipped.into_iter().map(SkippedValidator::from);
     done.inputs.skipped_input_validators.extend(skipped);
     Ok(Ok(done))
-}
-
-/// Fails if the checker fails its trial. The lines of the submissions show all other findings.
-async fn try_checker(
-    system: &System,
-    package: &Arc<ProblemPackage>,
-    waiver: &WaivedImportFindings,
-) -> Result<(), Unjudgeable> {
-    match run_preflight(&system.expect_judging().environment, package).await {
-        failed @ TrialResult::FailedChecker(_) => failed.conclude(package, Some(waiver)).map(drop),
-        _ => Ok(()),
-    }
 }
 
 /// Converts the statements in sandboxes, as a server would, and prints what contestants would miss.

@@ -3,6 +3,7 @@
 pub(crate) mod bad_packages;
 pub(crate) mod built_in;
 pub(crate) mod conventions;
+pub(crate) mod conversions;
 pub(crate) mod derived;
 pub(crate) mod edits;
 pub(crate) mod evidence;
@@ -12,6 +13,7 @@ pub(crate) mod gate;
 pub(crate) mod of_tenants;
 pub(crate) mod plain_folders;
 pub(crate) mod problem_imports;
+pub(crate) mod same_answer;
 pub(crate) mod statements;
 pub(crate) mod subtasks;
 pub(crate) mod sync;

@@ -43,6 +43,8 @@ pub(super) struct Attempt<'a> {
     pub(super) package: &'a Arc<ProblemPackage>,
     pub(super) lease: &'a SlotLease,
     pub(super) options: JudgingOptions,
+    /// The indexes of the only testcases to run, for the trial of a package.
+    pub(super) testcases: Option<&'a [usize]>,
     pub(super) progress: &'a RefCell<Progress>,
 }
 
@@ -232,7 +234,9 @@ impl<'a> Attempt<'a> {
     /// if runs are long and no other job is waiting.
     async fn run(&self, prepared: &Prepared<'_>) -> Result<Ending, JudgingFailure> {
         let extras = &self.job.submission.extras;
-        let grading = if prepared.custom().is_some() {
+        let grading = if let Some(indexes) = self.testcases {
+            Grading::of_testcases(self.package, indexes)
+        } else if prepared.custom().is_some() {
             Grading::of_first_samples(self.package, 1)
         } else if extras.samples_only {
             Grading::of_samples(self.package)

@@ -1,6 +1,8 @@
 //! Tries the output validators of a new package with the jury's answer, an empty output and
 //! nonsense.
 
+use std::sync::Arc;
+
 use judging::checkers::Points;
 use judging::packages::{ProblemPackage, Testcase};
 use judging::validators::Decision;
@@ -12,6 +14,7 @@ use super::errors::{AttemptError, JudgingFailure};
 use super::feedback::Feedback;
 use super::jury;
 use super::pass::Turn;
+use super::placeholders;
 use super::validator::Validators;
 use crate::pool::SlotLease;
 use crate::problems::{AnswerContent, OpenTestcase, OpenTestcaseCache};
@@ -28,6 +31,8 @@ pub(super) enum Finding {
     AcceptsWrongOutput(String),
     /// They reject the jury's answer or fail for it. An answer file need not be a valid output.
     RefusesAnswer(String),
+    /// They reject the word that stands in for every answer, so they have accepted nothing yet.
+    RefusesPlaceholder(String),
     /// Some wrong programs get JE, which the jury sees.
     FailsForWrongOutput(String),
 }
@@ -57,11 +62,11 @@ impl Tried {
 /// Returns a finding if the validators seem unable to tell a right output from a wrong one.
 pub(super) async fn run(
     env: &JudgeEnvironment,
-    package: &ProblemPackage,
+    package: &Arc<ProblemPackage>,
     lease: &SlotLease,
 ) -> Result<Option<Finding>, JudgingFailure> {
     let programs = jury::output_validators(env, package, lease).await?;
-    let Some((mut programs, (index, testcase))) = programs.zip(choose_testcase(package)) else {
+    let Some(mut programs) = programs else {
         return Ok(None);
     };
     // In these problems, one call does not decide a testcase.
@@ -72,6 +77,13 @@ pub(super) async fn run(
     {
         return Ok(None);
     }
+    let own = Arc::clone(package);
+    let chosen = supervision::blocking(move || choose_testcase(&own)).await;
+    let chosen = chosen.map_err(|error| AttemptError::Package(error.into()))?;
+    let Some((index, is_placeholder)) = chosen else {
+        return Ok(None);
+    };
+    let testcase = &package.testcases[index];
     for program in &mut programs {
         program.calling.show_source(&[]);
     }
@@ -102,11 +114,22 @@ pub(super) async fn run(
         let right = Tried::of(judged.map_err(AttemptError::Backend)?);
         let is_blank =
             matches!(&files.answer, AnswerContent::Bytes(it) if it.trim_ascii().is_empty());
-        describe(&right, &wrong, is_blank, package.function.is_some())
+        let rejects = |tried: &Tried| tried.decision == Decision::Reject;
+        // A checker that fails for every output is broken, whatever the answers are.
+        let works = rejects(&right) || wrong.iter().any(|(_, tried)| rejects(tried));
+        match describe(&right, &wrong, is_blank, package.function.is_some()) {
+            Some(Finding::RefusesAnswer(_)) if is_placeholder && works => {
+                let text = "the answer is only a placeholder, so the checker has accepted no \
+                    output; add an accepted solution to show that it does";
+                Some(Finding::RefusesPlaceholder(text.to_owned()))
+            }
+            finding => finding,
+        }
     };
     if let Some(
         Finding::AcceptsWrongOutput(text)
         | Finding::RefusesAnswer(text)
+        | Finding::RefusesPlaceholder(text)
         | Finding::FailsForWrongOutput(text),
     ) = &mut finding
     {
@@ -115,17 +138,25 @@ pub(super) async fn run(
     Ok(finding)
 }
 
-/// Prefers a small secret testcase whose answer is more than a line break.
-fn choose_testcase(package: &ProblemPackage) -> Option<(usize, &Testcase)> {
+/// Prefers a small secret testcase whose answer is more than a line break or a placeholder. Returns
+/// its index, and whether its answer is a placeholder. Blocks.
+fn choose_testcase(package: &ProblemPackage) -> Option<(usize, bool)> {
+    let placeholder = placeholders::find(package);
+    let has_placeholder = |testcase: &Testcase| {
+        let word = placeholder.as_deref();
+        word.is_some_and(|word| placeholders::has(testcase, word))
+    };
     let all = package.testcases.iter().enumerate();
-    all.filter(|(_, it)| it.static_validation.is_none())
-        .min_by_key(|(_, it)| {
-            (
-                it.answer_bytes < 2,
-                it.is_sample,
-                it.input_bytes + it.answer_bytes,
-            )
-        })
+    let runs = all.filter(|(_, testcase)| testcase.static_validation.is_none());
+    let (index, testcase) = runs.min_by_key(|(_, testcase)| {
+        (
+            testcase.answer_bytes < 2,
+            has_placeholder(testcase),
+            testcase.is_sample,
+            testcase.input_bytes + testcase.answer_bytes,
+        )
+    })?;
+    Some((index, has_placeholder(testcase)))
 }
 
 fn answer_of(files: &OpenTestcase) -> std::io::Result<CapturedOutput> {

@@ -78,6 +78,7 @@ async fn place_and_judge(
         package: &package,
         lease: &placed.lease,
         options: env.options.for_submission(submission.id),
+        testcases: None,
         progress,
     };
     let time_limit = async |language: &str| match attempt.options.time_limit {

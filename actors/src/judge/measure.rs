@@ -27,7 +27,7 @@ use super::environment::JudgeEnvironment;
 use super::errors::{AttemptError, JudgingFailure};
 use super::options::{JudgingOptions, TranscriptMode};
 use super::progress::Progress;
-use super::report::Reporter;
+use super::report::{Ending, Reporter};
 use crate::job_source::Job;
 use crate::language_tester::StopBackgroundWork;
 use crate::pool::{SlotLease, Urgency};
@@ -231,25 +231,12 @@ async fn judged(
     toolchain: &Toolchain,
     lease: &SlotLease,
 ) -> Result<Option<Duration>, JudgingFailure> {
-    let options = JudgingOptions {
-        time_limit: Some(PROVISIONAL_TIME_LIMIT),
-        is_jurys: true,
-        transcripts: Some(TranscriptMode::Off),
-        ..JudgingOptions::default()
-    };
-    let progress = RefCell::new(Progress::silent());
-    let mut reporter = Reporter::new(env, job);
-    let attempt = Attempt {
-        env,
+    let judgement = JuryJudgement {
         job,
-        package,
-        lease,
-        options,
-        progress: &progress,
+        time_limit: PROVISIONAL_TIME_LIMIT,
+        testcases: None,
     };
-    let ending = attempt
-        .judge(&mut reporter, async |_| Ok(PROVISIONAL_TIME_LIMIT))
-        .await?;
+    let (reporter, ending) = judgement.run(env, package, lease).await?;
     let report = reporter.report(ending);
     let kept = promised.without_time_limit().check_report(package, &report);
     if let ExpectationResult::No(reason) | ExpectationResult::Open(reason) = kept {
@@ -262,8 +249,47 @@ async fn judged(
     Ok(slowest.map(|slowest| slowest.div_f64(factor)))
 }
 
+/// The judgement of a jury submission that nobody follows.
+pub(super) struct JuryJudgement<'a> {
+    pub(super) job: &'a Job,
+    pub(super) time_limit: Duration,
+    /// The indexes of the only testcases to run.
+    pub(super) testcases: Option<&'a [usize]>,
+}
+
+impl<'a> JuryJudgement<'a> {
+    pub(super) async fn run(
+        self,
+        env: &'a JudgeEnvironment,
+        package: &Arc<ProblemPackage>,
+        lease: &SlotLease,
+    ) -> Result<(Reporter<'a>, Ending), JudgingFailure> {
+        let options = JudgingOptions {
+            time_limit: Some(self.time_limit),
+            is_jurys: true,
+            transcripts: Some(TranscriptMode::Off),
+            ..JudgingOptions::default()
+        };
+        let progress = RefCell::new(Progress::silent());
+        let mut reporter = Reporter::new(env, self.job);
+        let attempt = Attempt {
+            env,
+            job: self.job,
+            package,
+            lease,
+            options,
+            testcases: self.testcases,
+            progress: &progress,
+        };
+        let ending = attempt
+            .judge(&mut reporter, async |_| Ok(self.time_limit))
+            .await?;
+        Ok((reporter, ending))
+    }
+}
+
 /// Creates a job for a jury submission. The job is not stored and emits no events.
-fn job(
+pub(super) fn job(
     env: &JudgeEnvironment,
     package: &ProblemPackage,
     language: String,

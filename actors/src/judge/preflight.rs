@@ -1,5 +1,5 @@
-//! Checks that a package is usable before it is served. Its own programs must compile, its checker
-//! must pass a trial, and it needs a time limit or a submission from which to measure one.
+//! Checks that a package is usable before it is served. Its own programs must compile, its
+//! validators must pass a trial, and it needs a time limit or a submission to measure one from.
 
 use std::sync::Arc;
 
@@ -9,10 +9,12 @@ use serde::{Deserialize, Serialize};
 
 use super::checker_trial::{self, Finding};
 use super::communication;
+use super::dialogue_trial::{self, Outcome};
 use super::environment::JudgeEnvironment;
 use super::errors::{AttemptError, JudgingFailure};
+use super::solution_trial::SolutionResult;
 use super::tools::JuryTools;
-use super::{jury, measure};
+use super::{conversion_trial, jury, measure};
 use crate::pool::{PoolHandle, SlotLease, Urgency};
 use crate::problems::ProblemLibrary;
 
@@ -35,12 +37,30 @@ pub struct Unjudgeable {
     pub message: String,
 }
 
+/// What a machine is asked to try.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum TrialTask {
+    /// Compiles the package's programs, tries its validators and, if it has no time limit, judges
+    /// an accepted submission.
+    Programs,
+    /// Some of the jury's solutions.
+    Solutions {
+        /// Their paths below `submissions/`.
+        names: Vec<String>,
+        /// The indexes of the testcases to run.
+        testcases: Vec<usize>,
+    },
+}
+
 /// The result of a trial on one machine, with a message for the author.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum TrialResult {
     /// The package can be used for judging. There may be a warning.
     Passed(Option<String>),
+    /// The results of [`TrialTask::Solutions`], for the solutions that could run.
+    Judged(Vec<SolutionResult>),
     /// The checker cannot tell a right output from a wrong one.
     FailedChecker(String),
     /// A program of the package does not compile.
@@ -67,6 +87,7 @@ impl TrialResult {
         let named = |text: String| format!("{}: {text}", package.id);
         let (code, finding) = match self {
             Self::Passed(warning) => return Ok(warning.map(named)),
+            Self::Judged(_) => return Ok(None),
             Self::BrokenProgram(why) => return Err(unjudgeable(package, "package_program", &why)),
             Self::NoTimeLimit(why) => {
                 return Err(unjudgeable(package, "package_no_time_limit", &why));
@@ -94,6 +115,7 @@ impl TrialResult {
     pub fn message_mut(&mut self) -> Option<&mut String> {
         match self {
             Self::Passed(warning) => warning.as_mut(),
+            Self::Judged(_) => None,
             Self::FailedChecker(text)
             | Self::BrokenProgram(text)
             | Self::NoTimeLimit(text)
@@ -121,7 +143,7 @@ pub fn check_without_sandbox(package: &ProblemPackage) -> Result<(), Unjudgeable
     Ok(())
 }
 
-/// Whether [`run_preflight`] needs a sandbox for this package.
+/// Whether [`TrialTask::Programs`] needs a sandbox for this package.
 #[must_use]
 pub fn needs_preflight(library: &ProblemLibrary, package: &ProblemPackage) -> bool {
     needs_limit(library, package) || jury::sources(package).next().is_some()
@@ -133,16 +155,26 @@ fn needs_limit(library: &ProblemLibrary, package: &ProblemPackage) -> bool {
         && library.time_limits(package).is_none()
 }
 
-/// Compiles the package's programs, tries its checker and, if it has no time limit, judges an
-/// accepted submission. Leases a slot when no submission needs one.
-pub async fn run_preflight(env: &JudgeEnvironment, package: &Arc<ProblemPackage>) -> TrialResult {
-    if !needs_preflight(&env.library, package) {
+/// Does a part of a trial on this machine, on a slot that it leases with this urgency.
+pub async fn run_task(
+    env: &JudgeEnvironment,
+    package: &Arc<ProblemPackage>,
+    task: &TrialTask,
+    urgency: Urgency,
+) -> TrialResult {
+    if *task == TrialTask::Programs && !needs_preflight(&env.library, package) {
         return TrialResult::Passed(None);
     }
     let pool = suitable_pool(env, package).await;
-    let tried = match pool.lease(Urgency::Background).await {
-        Ok(lease) => Box::pin(try_programs(env, package, &lease)).await,
-        Err(_) => Err(AttemptError::Closed.into()),
+    let Ok(lease) = pool.lease(urgency).await else {
+        return TrialResult::Interrupted(AttemptError::Closed.to_string());
+    };
+    let tried = match task {
+        TrialTask::Programs => Box::pin(try_programs(env, package, &lease)).await,
+        TrialTask::Solutions { names, testcases } => {
+            let judged = conversion_trial::judge_solutions(env, package, names, testcases, &lease);
+            judged.await.map_err(JudgingFailure::from)
+        }
     };
     tried.unwrap_or_else(|failure| match failure {
         JudgingFailure::Attempt(error) => TrialResult::Interrupted(error.to_string()),
@@ -181,6 +213,19 @@ async fn try_programs(
         return Ok(TrialResult::Unable(why));
     }
     let finding = checker_trial::run(env, package, lease).await?;
+    let outcome = match &finding {
+        None if package.has_dialogue() => dialogue_trial::run(env, package, lease).await?,
+        Some(Finding::RefusesPlaceholder(_)) => {
+            dialogue_trial::try_accepted(env, package, lease).await?
+        }
+        _ => Outcome::Untried(None),
+    };
+    if let Outcome::Failed(text) = outcome {
+        return Ok(match missing_modules(env, package).await {
+            Some(missing) => lacks_modules(&missing),
+            None => TrialResult::FailedChecker(text),
+        });
+    }
     let doubts_answer = matches!(finding, Some(Finding::RefusesAnswer(_)));
     let needs_limit = needs_limit(&env.library, package);
     let mut why_none_passes = None;
@@ -191,8 +236,7 @@ async fn try_programs(
         && why_none_passes.is_some()
         && let Some(missing) = missing_modules(env, package).await
     {
-        let why = format!("the checker needs what is not installed: {missing}");
-        return Ok(TrialResult::Unable(why));
+        return Ok(lacks_modules(&missing));
     }
     Ok(match (finding, why_none_passes) {
         (Some(Finding::AcceptsWrongOutput(text)), _)
@@ -203,8 +247,21 @@ async fn try_programs(
         )),
         (Some(Finding::FailsForWrongOutput(text)), None) => TrialResult::Passed(Some(text)),
         // The checker accepts a solution, so its answer files are just no outputs.
-        (Some(Finding::RefusesAnswer(_)) | None, None) => TrialResult::Passed(None),
+        (Some(Finding::RefusesAnswer(_)), None) => TrialResult::Passed(None),
+        (finding, None) => TrialResult::Passed(match (outcome, finding) {
+            (Outcome::Untried(Some(why)), _) => Some(format!(
+                "the validators were not tried with an accepted solution: {why}"
+            )),
+            (Outcome::Untried(None), Some(Finding::RefusesPlaceholder(text))) => Some(text),
+            _ => None,
+        }),
     })
+}
+
+fn lacks_modules(missing: &str) -> TrialResult {
+    TrialResult::Unable(format!(
+        "the checker needs what is not installed: {missing}"
+    ))
 }
 
 /// Lists the modules that the checker imports, and that only another machine may have.

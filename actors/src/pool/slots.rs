@@ -11,7 +11,9 @@
 use std::collections::VecDeque;
 
 /// How urgent work is.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize,
+)]
 pub enum Urgency {
     /// Work that a client is waiting for.
     Foreground,

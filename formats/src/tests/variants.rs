@@ -55,6 +55,9 @@ fn line_endings_encodings_and_archives_make_no_difference() {
 fn converted(problem: &Path) -> Files {
     let imported = import(problem).unwrap();
     let mut files = files(&imported.root);
+    // These are the saved bytes by intent, and never become a part of the package.
+    let originals = Path::new(crate::WORK_DIR).join(crate::finishing::ORIGINALS_DIR);
+    files.retain(|name, _| !Path::new(name).starts_with(&originals));
     let plan = serde_json::to_vec(&imported.converted.plan).unwrap();
     files.insert("the plan".to_owned(), plan);
     files

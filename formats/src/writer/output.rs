@@ -16,6 +16,8 @@ use judging::packages::{IO_FILE_NAME_RULE, PackageError, is_valid_io_file_name};
 use serde_json::{Map, Value};
 
 use super::yaml;
+use crate::WORK_DIR;
+use crate::finishing::ORIGINALS_DIR;
 use crate::model::{Content, DataKind, Program};
 use crate::source::ProblemDir;
 
@@ -34,7 +36,7 @@ pub(crate) struct Output<'a> {
     repeated_bytes: u64,
     files: usize,
     /// The first copy of each file, for each way of normalising it.
-    written: HashMap<(PathBuf, Option<DataKind>), PathBuf>,
+    written: HashMap<(PathBuf, Option<DataKind>), String>,
     settings: BTreeMap<String, Map<String, Value>>,
     types: Vec<&'static str>,
 }
@@ -128,15 +130,14 @@ impl<'a> Output<'a> {
             return Err(self.source.error(content.path(), rule));
         }
         self.source.mark_used(content);
-        let target = self.target.join(path);
         let key = content.canonical_path().map(|identity| (identity, kind));
         let first = key.as_ref().and_then(|key| self.written.get(key)).cloned();
         self.count(content.size(), first.is_some())?;
         let written = match first {
-            Some(first) => create_parent(&target).and_then(|()| fs::hard_link(first, &target)),
-            None => store(content, &target, kind),
+            Some(first) => self.link(&first, path),
+            None => self.store(content, path, kind),
         };
-        self.written.extend(key.map(|key| (key, target)));
+        self.written.extend(key.map(|key| (key, path.to_owned())));
         written.map_err(|source| match source.kind() {
             io::ErrorKind::AlreadyExists => self.error(format!("two files would become {path}")),
             _ => PackageError::Read {
@@ -145,6 +146,31 @@ impl<'a> Output<'a> {
                 source,
             },
         })
+    }
+
+    /// Writes a file. Test data that this converts also leaves its original.
+    fn store(&self, content: &Content, path: &str, kind: Option<DataKind>) -> io::Result<()> {
+        let is_changed = store(content, &self.target.join(path), kind)?;
+        if is_changed {
+            store(content, &self.original_of(path), Some(DataKind::Binary))?;
+        }
+        Ok(())
+    }
+
+    fn link(&self, first: &str, path: &str) -> io::Result<()> {
+        let link = |from: PathBuf, to: PathBuf| {
+            create_parent(&to)?;
+            fs::hard_link(from, to)
+        };
+        link(self.target.join(first), self.target.join(path))?;
+        if self.original_of(first).exists() {
+            link(self.original_of(first), self.original_of(path))?;
+        }
+        Ok(())
+    }
+
+    fn original_of(&self, path: &str) -> PathBuf {
+        self.target.join(WORK_DIR).join(ORIGINALS_DIR).join(path)
     }
 
     fn count(&mut self, bytes: u64, is_repeated: bool) -> Result<(), PackageError> {
@@ -176,30 +202,29 @@ pub(crate) fn is_path(path: &str) -> bool {
     path.split('/').count() <= MAX_DEPTH && path.split('/').all(is_valid_io_file_name)
 }
 
-fn store(content: &Content, target: &Path, kind: Option<DataKind>) -> io::Result<()> {
+/// Returns whether it has converted test data.
+fn store(content: &Content, target: &Path, kind: Option<DataKind>) -> io::Result<bool> {
     // Archives from Windows have no execute bits, so the name decides.
     let is_script = target.ends_with("build") || target.ends_with("run");
     let mut to = BufWriter::new(create_package_file(target, is_script)?);
-    content.read_with(|from| match kind {
+    let is_changed = content.read_with(|from| match kind {
         Some(kind) => kind.copy(from, &mut to),
-        None => copy_normalizing_text(from, &mut to, is_binary).map(drop),
+        None => copy_normalizing_text(from, &mut to, is_binary).map(|_| false),
     })?;
-    to.flush()
+    to.flush()?;
+    Ok(is_changed)
 }
 
 impl DataKind {
-    /// Copies an input or an answer, and normalises it.
+    /// Copies an input or an answer, and normalises it. Returns whether that has changed it.
     ///
     /// # Errors
     /// If reading or writing fails.
-    pub fn copy(self, from: &mut dyn io::Read, to: &mut impl Write) -> io::Result<()> {
+    pub fn copy(self, from: &mut dyn io::Read, to: &mut impl Write) -> io::Result<bool> {
         match self {
-            Self::Binary => io::copy(from, to).map(drop),
+            Self::Binary => io::copy(from, to).map(|_| false),
             Self::Text => copy_test_data(from, to),
-            Self::Lines => match copy_normalizing_text(from, to, |_| false)? {
-                true => to.write_all(b"\n"),
-                false => Ok(()),
-            },
+            Self::Lines => copy_normalizing_text(from, to, |_| false)?.end_last_line(to),
         }
     }
 }

@@ -135,9 +135,7 @@ impl Editor<'_> {
             if from.exists() {
                 std::fs::rename(from, to)?;
             }
-            if self.kept_bytes.remove(&format!("{old}.{extension}")) {
-                self.kept_bytes.insert(format!("{new}.{extension}"));
-            }
+            self.move_kept_bytes(&format!("{old}.{extension}"), format!("{new}.{extension}"))?;
         }
         let left = self.names(old.rsplit_once('/').unwrap_or_default().0)?;
         match group_of(testcase) {

@@ -1,4 +1,4 @@
-//! Grades a submission on the samples only.
+//! Grades a submission on the samples only, or on some other testcases.
 
 use super::Grading;
 use crate::packages::{
@@ -27,16 +27,27 @@ impl Grading {
     /// Like [`Grading::of_samples`], for at most `count` of them.
     #[must_use]
     pub fn of_first_samples(package: &ProblemPackage, count: usize) -> Self {
-        let samples = TestGroup {
+        let samples = package.sample_indexes().take(count);
+        Self::of_flat_group(package, samples, OnReject::Continue)
+    }
+
+    /// Starts grading the testcases with these indexes until one is rejected. There is no score.
+    #[must_use]
+    pub fn of_testcases(package: &ProblemPackage, indexes: &[usize]) -> Self {
+        Self::of_flat_group(package, indexes.iter().copied(), OnReject::Break)
+    }
+
+    fn of_flat_group(
+        package: &ProblemPackage,
+        indexes: impl Iterator<Item = usize>,
+        on_reject: OnReject,
+    ) -> Self {
+        let group = TestGroup {
             name: String::new(),
             parent: None,
-            items: package
-                .sample_indexes()
-                .take(count)
-                .map(GroupItem::Testcase)
-                .collect(),
+            items: indexes.map(GroupItem::Testcase).collect(),
             config: GroupConfig {
-                on_reject: OnReject::Continue,
+                on_reject,
                 grader: Grader::Default(DefaultGrader {
                     verdict: VerdictMode::FirstError,
                     ..DefaultGrader::default()
@@ -44,6 +55,6 @@ impl Grading {
                 ..GroupConfig::default()
             },
         };
-        Self::from_groups(&[samples], ProblemKind::default(), package.testcases.len())
+        Self::from_groups(&[group], ProblemKind::default(), package.testcases.len())
     }
 }

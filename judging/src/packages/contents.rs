@@ -141,7 +141,7 @@ pub(super) fn is_binary(start: &[u8]) -> bool {
     !text::is_utf16(start) && start.iter().any(is_control)
 }
 
-fn read(file: &fs::File) -> io::Result<Contents> {
+pub(super) fn read(file: &fs::File) -> io::Result<Contents> {
     let identity = FileIdentity::of(&file.metadata()?);
     let mut hasher = blake3::Hasher::new();
     let mut scan = None;

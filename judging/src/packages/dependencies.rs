@@ -46,7 +46,16 @@ impl ProblemPackage {
         let calls = calls.map(|it| (&it.validator_flags, &it.validator));
         let tests = (self.data_hash, Vec::from_iter(calls), &self.constants);
         let kind = (self.kind, &self.communication, &self.function);
-        self.hash_of((Vec::from_iter(programs), tests, kind, self.timing_hash()))
+        let solutions = self.submissions.iter().filter(|_| self.has_dialogue());
+        let solutions = solutions.map(|it| (it.program.hash, &it.expectation));
+        let programs = (Vec::from_iter(programs), Vec::from_iter(solutions));
+        self.hash_of((programs, tests, kind, self.timing_hash()))
+    }
+
+    /// Returns whether its validators talk to a submission, so that a trial needs its solutions.
+    #[must_use]
+    pub fn has_dialogue(&self) -> bool {
+        self.kind.interactive || self.kind.multi_pass || self.communication.is_some()
     }
 
     fn validators(&self) -> &[ProgramSource] {

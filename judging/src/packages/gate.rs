@@ -1,6 +1,7 @@
 //! The gate that every new version of a problem passes, whether it comes from a directory, an
 //! upload, JSON, an edit or an import. It refuses what could give wrong verdicts, and normalises
-//! the test data. Trying the programs needs a sandbox, and follows later.
+//! the test data. Trying the programs needs a sandbox, and follows later. If the package has an
+//! accepted solution, the gate leaves the [`Originals`] of converted files for that trial.
 //!
 //! **Invariants**: loading a stored version does not pass the gate. An edit is refused only for
 //! faults that the edited version lacks.
@@ -13,13 +14,15 @@ use super::error::PackageError;
 use super::exceptions::{EXCEPTIONS_FILE, KEEP_BYTES_KEY};
 use super::files::list_package_entries;
 use super::load::load_knowing;
+use super::originals::Originals;
 use super::package::{MAX_SUBMISSION_BYTES, OutputValidation, ProblemPackage};
-use super::report::{ImportOrigin, WaivedImportFindings};
+use super::report::{ImportOrigin, Normalised, WaivedImportFindings};
 use super::revision::Revision;
 use super::statement_texts::check_statement_texts;
 use super::tree::AllowedDeviations;
 use crate::definitions::Editor;
 use crate::text::InvalidEncoding;
+use crate::verdicts::Verdict;
 
 #[cfg(test)]
 mod tests;
@@ -42,6 +45,8 @@ pub struct Gate<'a> {
     pub waiver: WaivedImportFindings,
     /// The version that the new one is an edit of.
     pub edited: Option<&'a ProblemPackage>,
+    /// The version that has given a folder of tests its other parts.
+    pub completed: Option<&'a ProblemPackage>,
     /// The paths by which the author knows the test data of a converted problem.
     pub original_paths: BTreeMap<String, String>,
     /// The revision of the format for a package that states none.
@@ -73,6 +78,7 @@ impl Gate<'_> {
         Self {
             waiver,
             edited: None,
+            completed: None,
             original_paths: original_paths.unwrap_or_default(),
             revision: Revision::LATEST,
         }
@@ -141,11 +147,29 @@ impl Gate<'_> {
         let mut waiver = self.waiver.clone();
         waiver.extend(&package.exceptions.waiver);
         let mut origin = ImportOrigin::of_package(package)?;
+        self.check_exceptions_match(package, &origin)?;
         self.check_findings(package, &origin, &waiver)?;
         self.check_encodings(package, &waiver)?;
         origin.unconverted = package.windows_text_compared_as_bytes();
         origin.waiver = waiver;
         Ok(origin)
+    }
+
+    /// Refuses an exception without an effect, unless the previous version has left it behind.
+    fn check_exceptions_match(
+        &self,
+        package: &ProblemPackage,
+        origin: &ImportOrigin,
+    ) -> Result<(), PackageError> {
+        let previous = self.edited.or(self.completed);
+        for listed in package.unmatched_exceptions(origin) {
+            let mut inherited = previous.iter().flat_map(|old| old.exceptions.listed());
+            if !inherited.any(|old| old == listed) {
+                let rule = listed.describe_mismatch();
+                return Err(broken_rule(package, EXCEPTIONS_FILE, rule));
+            }
+        }
+        Ok(())
     }
 
     fn check_findings(
@@ -202,9 +226,11 @@ impl Gate<'_> {
     ) -> Result<Passed, PackageError> {
         // An edit of something else leaves the tests of an old version as they are.
         let with_same_tests = self.edited.filter(|old| old.data_hash == package.data_hash);
-        if !with_same_tests.is_some_and(ProblemPackage::needs_normalising) {
-            origin.normalised = package.normalise()?;
-        }
+        let normalises = package.needs_normalising()
+            && !with_same_tests.is_some_and(ProblemPackage::needs_normalising);
+        origin.normalised = convert_test_data(&package, normalises)?;
+        let has_pruned = prune_exceptions(&package, &origin)
+            .map_err(|source| failure("clean", &package, source))?;
         let adds_rule = package.lacks_rounding_rule()
             && !with_same_tests.is_some_and(ProblemPackage::lacks_rounding_rule);
         if adds_rule {
@@ -219,11 +245,8 @@ impl Gate<'_> {
         // Every program that reads the package later must see the same content.
         remove_all(&package.root, &package.misnamed)
             .map_err(|source| failure("clean", &package, source))?;
-        if adds_rule
-            || adds_revision
-            || !origin.normalised.is_empty()
-            || !package.misnamed.is_empty()
-        {
+        let has_new_settings = adds_rule || adds_revision || has_pruned;
+        if has_new_settings || normalises || !package.misnamed.is_empty() {
             let warnings = std::mem::take(&mut package.warnings);
             let leniency = AllowedDeviations::for_imported();
             package = load_knowing(&package.root, &leniency, &package.known_files)?;
@@ -247,6 +270,39 @@ impl Gate<'_> {
             false => package.check_testcases_against_signature(),
         }
     }
+}
+
+/// Normalises the test data if that is wanted. Returns all conversions, with those of an importer
+/// or of the editor.
+fn convert_test_data(
+    package: &ProblemPackage,
+    normalises: bool,
+) -> Result<Vec<Normalised>, PackageError> {
+    let failed = |source| failure("convert", package, source);
+    let originals = Originals::beside(&package.root);
+    let earlier = package.earlier_conversions(&originals).map_err(failed)?;
+    if package.submissions_expecting(Verdict::Ac).next().is_none() {
+        originals.discard().map_err(failed)?;
+    } else if normalises {
+        package.save_originals(&originals).map_err(failed)?;
+    }
+    let mut all = match normalises {
+        true => package.normalise()?,
+        false => BTreeMap::new(),
+    };
+    all.extend(earlier);
+    let entry = |(path, changes)| Normalised { path, changes };
+    Ok(all.into_iter().map(entry).collect())
+}
+
+/// Removes the exceptions whose files are gone, so that a download can be uploaded again. Returns
+/// whether there were any.
+fn prune_exceptions(package: &ProblemPackage, origin: &ImportOrigin) -> io::Result<bool> {
+    let unmatched = package.unmatched_exceptions(origin);
+    for (key, paths) in package.exceptions.without(&unmatched) {
+        Editor::set_exception(&package.root, key, &paths)?;
+    }
+    Ok(!unmatched.is_empty())
 }
 
 fn check_exceptions(package: &ProblemPackage) -> Result<(), PackageError> {

@@ -39,6 +39,7 @@ mod metadata;
 mod named_files;
 mod newer_groups;
 pub mod normalising;
+mod originals;
 mod package;
 mod packing;
 pub mod plain;
@@ -81,6 +82,7 @@ pub use lint::{Deviation, lint};
 pub use lint_rules::LintRule;
 pub use load::{has_problem_config_file, has_test_group_dirs, is_package, load, load_with};
 pub use named_files::{IO_FILE_NAME_RULE, MAX_IO_FILES_BYTES, is_valid_io_file_name};
+pub use originals::Originals;
 pub use package::{
     DescriptiveMetadata, Format, IncludedFiles, InputValidatorArgs, JurySubmission,
     MAX_SUBMISSION_BYTES, OutputValidation, PackageLimits, ProblemKind, ProblemPackage,

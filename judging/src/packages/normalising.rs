@@ -12,9 +12,9 @@ use std::path::{Path, PathBuf};
 
 use super::contents::{self, Contents, Form, PIECE_BYTES, Quirks};
 use super::error::PackageError;
+use super::originals::Originals;
 use super::package::{OutputValidation, ProblemPackage, Testcase};
 use super::plain::copying::create_package_file;
-use super::report::Normalised;
 use crate::text;
 use crate::validation::ComparisonPreset;
 
@@ -75,8 +75,32 @@ impl ProblemPackage {
         kept.map(|it| it.path).collect()
     }
 
-    /// Converts the text files in place, and says what changed. The package must be loaded again.
-    pub(super) fn normalise(&self) -> Result<Vec<Normalised>, PackageError> {
+    /// Saves the files that [`ProblemPackage::normalise`] replaces.
+    pub(super) fn save_originals(&self, originals: &Originals) -> io::Result<()> {
+        let mut files = self.text_files().filter(|file| file.quirks().is_some());
+        files.try_for_each(|file| originals.save(&file.path, file.real))
+    }
+
+    /// Says what was changed in each file that was converted before the gate, by its path.
+    pub(super) fn earlier_conversions(
+        &self,
+        originals: &Originals,
+    ) -> io::Result<BTreeMap<String, String>> {
+        let mut changes = BTreeMap::new();
+        for (_, path) in originals.files(self) {
+            let original = fs::File::open(originals.path_of(&path))?;
+            let change = match contents::read(&original)?.form {
+                Form::Text(quirks) => describe(quirks),
+                Form::Binary | Form::Undecodable(_) => "line breaks".to_owned(),
+            };
+            changes.insert(path, change);
+        }
+        Ok(changes)
+    }
+
+    /// Converts the text files in place, and says what changed in each, by its path. The package
+    /// must be loaded again.
+    pub(super) fn normalise(&self) -> Result<BTreeMap<String, String>, PackageError> {
         let mut done = HashSet::new();
         // Links stay links, so that a small archive cannot fill the disk.
         let mut converted = HashMap::new();
@@ -94,8 +118,7 @@ impl ProblemPackage {
             }
             changes.insert(file.path, describe(quirks));
         }
-        let entry = |(path, changes)| Normalised { path, changes };
-        Ok(changes.into_iter().map(entry).collect())
+        Ok(changes)
     }
 
     /// Returns the inputs and answers, except those that the package lists under `keep_bytes`.
@@ -156,21 +179,39 @@ fn replace(file: &Path, converted: &mut HashMap<(u64, i64, i64), PathBuf>) -> io
     fs::rename(unfinished, file)
 }
 
-/// Copies an input or an answer in its normal form. Binary data is copied unchanged.
+/// What copying a text has found.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Copied {
+    /// Whether the last line has no break.
+    is_open: bool,
+    /// Whether the copy differs from the original.
+    is_changed: bool,
+}
+
+impl Copied {
+    /// Gives the last line its break. Returns whether the copy differs from the original.
+    ///
+    /// # Errors
+    /// If writing fails.
+    pub fn end_last_line(self, to: &mut impl Write) -> io::Result<bool> {
+        if self.is_open {
+            to.write_all(b"\n")?;
+        }
+        Ok(self.is_changed || self.is_open)
+    }
+}
+
+/// Copies an input or an answer in its normal form. Binary data is copied unchanged. Returns
+/// whether the copy differs from the original.
 ///
 /// # Errors
 /// If reading or writing fails, or UTF-16 is invalid.
-pub fn copy_test_data(from: impl Read, to: &mut impl Write) -> io::Result<()> {
-    let is_open = copy_normalizing_text(from, to, contents::is_binary)?;
-    if is_open {
-        to.write_all(b"\n")?;
-    }
-    Ok(())
+pub fn copy_test_data(from: impl Read, to: &mut impl Write) -> io::Result<bool> {
+    copy_normalizing_text(from, to, contents::is_binary)?.end_last_line(to)
 }
 
 /// Copies text without a byte-order mark and with Unix line endings. UTF-16 becomes UTF-8. The
-/// data is copied unchanged if `is_binary` is true of its first bytes. Returns whether it is text
-/// whose last line has no break.
+/// data is copied unchanged if `is_binary` is true of its first bytes.
 ///
 /// # Errors
 /// If reading or writing fails, or UTF-16 is invalid.
@@ -178,18 +219,25 @@ pub fn copy_normalizing_text(
     mut from: impl Read,
     to: &mut impl Write,
     is_binary: fn(&[u8]) -> bool,
-) -> io::Result<bool> {
+) -> io::Result<Copied> {
     let mut start = Vec::new();
     let mut first = from.by_ref().take(PIECE_BYTES as u64);
     first.read_to_end(&mut start)?;
     let rest = BufReader::with_capacity(PIECE_BYTES, from);
     if text::is_utf16(&start) {
-        copy_lines(decode_utf16(start.as_slice().chain(rest))?.as_bytes(), to)
-    } else if is_binary(&start) {
-        io::copy(&mut start.as_slice().chain(rest), to).map(|_| false)
-    } else {
-        copy_lines(text::strip_bom(&start).chain(rest), to)
+        let decoded = decode_utf16(start.as_slice().chain(rest))?;
+        let mut copied = copy_lines(decoded.as_bytes(), to)?;
+        copied.is_changed = true;
+        return Ok(copied);
     }
+    if is_binary(&start) {
+        io::copy(&mut start.as_slice().chain(rest), to)?;
+        return Ok(Copied::default());
+    }
+    let unmarked = text::strip_bom(&start);
+    let mut copied = copy_lines(unmarked.chain(rest), to)?;
+    copied.is_changed |= unmarked.len() < start.len();
+    Ok(copied)
 }
 
 fn decode_utf16(from: impl Read) -> io::Result<String> {
@@ -203,21 +251,31 @@ fn decode_utf16(from: impl Read) -> io::Result<String> {
     text::decode(&bytes).map_err(|_| io::Error::other("it is invalid UTF-16; save it as UTF-8"))
 }
 
-/// Copies text and replaces CRLF and CR by LF. Returns whether the last line has no break.
-fn copy_lines(mut from: impl BufRead, to: &mut impl Write) -> io::Result<bool> {
+/// Copies text with LF for every line break. The CRs before an LF belong to its break, and any
+/// other CR is a break of its own.
+fn copy_lines(mut from: impl BufRead, to: &mut impl Write) -> io::Result<Copied> {
     let mut piece = Vec::new();
-    let mut is_open = false;
+    let mut copied = Copied::default();
+    // The CRs that directly precede the next piece.
+    let mut returns = 0;
     loop {
         piece.clear();
         let mut bounded = from.by_ref().take(PIECE_BYTES as u64);
-        if bounded.read_until(b'\r', &mut piece)? == 0 {
-            return Ok(is_open);
+        let is_at_end = bounded.read_until(b'\r', &mut piece)? == 0;
+        let has_return = piece.pop_if(|last| *last == b'\r').is_some();
+        if is_at_end || !piece.is_empty() {
+            if returns > 0 && !piece.starts_with(b"\n") {
+                io::copy(&mut io::repeat(b'\n').take(returns), to)?;
+                copied.is_open = false;
+            }
+            returns = 0;
         }
-        let ends_line = piece.pop_if(|last| *last == b'\r').is_some();
-        if ends_line && !from.fill_buf()?.starts_with(b"\n") {
-            piece.push(b'\n');
+        if is_at_end {
+            return Ok(copied);
         }
-        is_open = piece.last().map_or(is_open, |last| *last != b'\n');
+        returns += u64::from(has_return);
+        copied.is_changed |= has_return;
+        copied.is_open = piece.last().map_or(copied.is_open, |last| *last != b'\n');
         to.write_all(&piece)?;
     }
 }

@@ -16,6 +16,8 @@ use crate::one_line;
 const MAX_LISTED: usize = 1000;
 /// The number of names in a message.
 const MAX_NAMED: usize = 20;
+/// The start of the warning that names the converted test data.
+pub const CONVERSION_WARNING: &str = "converted to plain text";
 /// The ways to accept every finding.
 pub const WAIVE_ALL: &str =
     "--ignore-leftovers (ignoreLeftovers=true, or \"Ignore leftovers\" in the web UI)";
@@ -434,7 +436,7 @@ fn findings(absent: &[Absent], unused: &[String], count: usize, joined: &[String
 fn conversions(files: &[Normalised], count: usize) -> Option<String> {
     let named = files.iter().take(MAX_NAMED);
     let named = Vec::from_iter(named.map(|it| format!("{} ({})", it.path, it.changes)));
-    (count > 0).then(|| format!("converted to plain text: {}", list(&named, count)))
+    (count > 0).then(|| format!("{CONVERSION_WARNING}: {}", list(&named, count)))
 }
 
 fn comparison(package: &ProblemPackage, testcase: &Testcase) -> String {

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use judging::definitions::{Editor, ProblemBody};
 use judging::ids::ProblemId;
 use judging::packages::report::ImportOrigin;
-use judging::packages::{self, AllowedDeviations, archives};
+use judging::packages::{self, AllowedDeviations, Originals, ProblemPackage, archives};
 
 use super::quota::disk_bytes;
 use super::sources::{BuiltVersion, broken};
@@ -102,9 +102,8 @@ impl Service {
             warnings,
             origin,
         } = self.build_version(source, current.as_deref(), &root)?;
-        if current
-            .as_ref()
-            .is_some_and(|it| it.hash == staged.package.hash)
+        if let Some(current) = &current
+            && self.is_upload_of(current, &staged.package)?
         {
             return Ok(None);
         }
@@ -130,6 +129,22 @@ impl Service {
             report: None,
             turn: Some(turn.clone()),
         })))
+    }
+
+    /// Whether the trial has made `current` of this package, with either form of its test data.
+    /// Blocks.
+    fn is_upload_of(
+        &self,
+        current: &ProblemPackage,
+        package: &ProblemPackage,
+    ) -> Result<bool, Refusal> {
+        let originals = Originals::beside(&package.root);
+        if current.hash == package.hash || !originals.exist() {
+            return Ok(current.hash == package.hash);
+        }
+        let spare = self.problems.library.create_staging_dir()?;
+        let restored = originals.restore(package, &spare.path().join(package.id.as_str()));
+        Ok(restored.map_err(broken)?.hash == current.hash)
     }
 
     /// Extracts a problem, and converts it if it is from another system. Blocks.

@@ -13,7 +13,7 @@ use actors::problems::{
 use cluster::gateway::roster::known_gateways;
 use judging::definitions::Visibility;
 use judging::ids::{ContentHash, ProblemId};
-use judging::packages::{PackageWarning, ProblemPackage};
+use judging::packages::{Originals, PackageWarning, ProblemPackage};
 use judging::records::Aggregate;
 use judging::tenants::OPERATOR_TENANT;
 use store::records::Transaction;
@@ -167,6 +167,8 @@ impl Service {
         let library = self.problems.library.clone();
         let staged_package = Arc::clone(&staged.package);
         let (bytes, package) = blocking(move || {
+            let discarded = Originals::beside(&staged_package.root).discard();
+            discarded.map_err(|error| Refusal::internal("stage a package", &error))?;
             let package = library.store_staged(&incoming, &staged_package)?;
             Ok((Some(disk_bytes(&package.root)), package))
         })

@@ -242,6 +242,7 @@ impl Service {
         root: &Path,
     ) -> Result<BuiltVersion, Refusal> {
         let edited = current.filter(|_| matches!(source, VersionSource::Edit { .. }));
+        let completed = current.filter(|_| source.has_only_tests() && !source.is_replacement());
         let stored = edited.filter(|it| self.problems.library.is_uploaded(&it.id));
         let mut known =
             stored.map_or_else(KnownFiles::default, |it| KnownFiles::clone(&it.known_files));
@@ -249,6 +250,7 @@ impl Service {
         let waiver = origin.as_ref().map(|it| it.waiver.clone());
         let gate = Gate {
             edited,
+            completed,
             ..Gate::waiving(waiver.unwrap_or_default(), origin.as_ref())
         };
         let staged = StagedPackage::through(&gate, root, &mut known).map_err(broken)?;

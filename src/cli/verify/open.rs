@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use actors::judge::JudgeEnvironment;
 use actors::judge::building::BuildReport;
+use actors::judge::preflight;
 use actors::judge::tools::JuryTools;
 use judging::ids::ProblemId;
 use judging::packages::report::ProblemReport;
@@ -15,6 +16,7 @@ use judging::packages::{self, ProblemPackage};
 use crate::cli::importing::Importer;
 use crate::cli::plain::{Located, OpenError, Opening, blocking, only_for_plain_folders};
 use crate::cli::reporting::PendingReport;
+use crate::cli::trial;
 use gavel_server::verify::outcome::BrokenPackageResult;
 
 /// A package ready to be verified.
@@ -28,6 +30,8 @@ pub(super) struct Opened {
     /// What the import found, for a problem of another system.
     pub(super) built: BuildReport,
     pub(super) report: ProblemReport,
+    /// The warnings of its trial, or why a server would refuse it.
+    pub(super) tried: Result<Vec<String>, OpenError>,
 }
 
 /// Opens packages.
@@ -60,23 +64,14 @@ impl Opener {
         let number = self.opened.get();
         self.opened.set(number + 1);
         let into = self.scratch.join(number.to_string());
-        let (mut package, built, report) = match self.read(env, path, &into).await {
-            Ok(read) => read,
-            Err(OpenError { code, message }) => {
-                // Any leftovers are removed with the scratch directory.
-                let _ = supervision::blocking(move || std::fs::remove_dir_all(into)).await;
-                return Err(broken(path, code, message));
-            }
+        let opened = self.read(env, path, &into).await;
+        let OpenError { code, message } = match opened {
+            Ok(opened) => return Ok(opened),
+            Err(error) => error,
         };
-        let shown = package.id.to_string();
-        package.id = self.own_id(&shown);
-        Ok(Opened {
-            package: Arc::new(package),
-            shown,
-            unpacked: into.exists().then_some(into),
-            built,
-            report,
-        })
+        // Any leftovers are removed with the scratch directory.
+        let _ = supervision::blocking(move || std::fs::remove_dir_all(into)).await;
+        Err(broken(path, code, message))
     }
 
     async fn read(
@@ -84,7 +79,7 @@ impl Opener {
         env: &JudgeEnvironment,
         path: &Path,
         into: &Path,
-    ) -> Result<(ProblemPackage, BuildReport, ProblemReport), OpenError> {
+    ) -> Result<Opened, OpenError> {
         let given = path.to_owned();
         let scratch = into.to_owned();
         let opening = self.opening.clone();
@@ -95,7 +90,7 @@ impl Opener {
         })
         .await?;
         let is_converted = located.origin.is_some();
-        let (passed, built) = match &located.converted {
+        let (mut passed, built) = match &located.converted {
             Some(converted) => {
                 self.importer
                     .complete(env, &located.root, converted)
@@ -119,11 +114,23 @@ impl Opener {
                 message: format!("{shown} has no solution to verify: pass --solution FILE"),
             });
         }
-        blocking(move || {
-            let report = pending.finish(&passed);
-            Ok((passed.package, built, report))
+        let waiver = self.opening.args.waiver();
+        let tried = match preflight::check_without_sandbox(&passed.package) {
+            Ok(()) => trial::run(env, &mut passed, &waiver, into).await,
+            Err(refusal) => Err(refusal.into()),
+        };
+        let finishing = blocking(move || Ok((pending.finish(&passed), passed.package)));
+        let (report, mut package) = finishing.await?;
+        let shown = package.id.to_string();
+        package.id = self.own_id(&shown);
+        Ok(Opened {
+            package: Arc::new(package),
+            shown,
+            unpacked: into.exists().then(|| into.to_owned()),
+            built,
+            report,
+            tried,
         })
-        .await
     }
 
     /// Makes an id unique. Two packages may have the same name, but the library needs distinct ids.
@@ -143,10 +150,10 @@ fn load(path: &Path, located: &Located, opening: &Opening) -> Result<ProblemPack
     if located.origin.is_none() && opening.time_limit.is_some() {
         return Err(only_for_plain_folders(path));
     }
-    Ok(packages::load_with(
-        &located.root,
-        &opening.leniency(path, located),
-    )?)
+    let leniency = opening.leniency(path, located);
+    let package = packages::load_with(&located.root, &leniency)?;
+    packages::check_attachments(&located.root, &leniency)?;
+    Ok(package)
 }
 
 fn broken(path: &Path, code: &str, message: String) -> BrokenPackageResult {

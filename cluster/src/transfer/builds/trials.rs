@@ -4,7 +4,8 @@
 
 use std::sync::{Arc, OnceLock};
 
-use actors::judge::preflight::TrialResult;
+use actors::judge::preflight::{TrialResult, TrialTask};
+use actors::pool::Urgency;
 use judging::ids::{ContentHash, ProblemId};
 use judging::packages::ProblemPackage;
 use parking_lot::Mutex;
@@ -28,6 +29,10 @@ pub struct TrialClaim {
     pub problem: ProblemId,
     /// The version to try.
     pub hash: ContentHash,
+    /// What to try.
+    pub task: TrialTask,
+    /// Whether submissions wait for the result.
+    pub urgency: Urgency,
 }
 
 /// The trials that wait for a judgehost or are running on one.
@@ -40,6 +45,8 @@ pub struct UploadCheckQueue {
 struct Offer {
     token: Uuid,
     package: Arc<ProblemPackage>,
+    task: TrialTask,
+    urgency: Urgency,
     excluded: Vec<String>,
     claimed_by: Option<String>,
     /// When the judgehost last said that it is working.
@@ -75,12 +82,17 @@ impl UploadCheckQueue {
 
     /// Has judgehosts try a package until one has a result that does not depend on its languages.
     /// Returns `None` if no judgehost is available. Dropping the future stops the judgehost.
-    pub async fn check_on_judgehosts(&self, package: &Arc<ProblemPackage>) -> Option<TrialResult> {
+    pub async fn check_on_judgehosts(
+        &self,
+        package: &Arc<ProblemPackage>,
+        task: &TrialTask,
+        urgency: Urgency,
+    ) -> Option<TrialResult> {
         let mut tried = Vec::new();
         let mut interrupted = None;
         let mut unmeasured = None;
         let mut unable = None;
-        while let Some((host, result)) = self.offer(package, &tried).await {
+        while let Some((host, result)) = self.offer(package, task, urgency, &tried).await {
             let silence = || TrialResult::Interrupted("a judgehost stopped responding".to_owned());
             match result.unwrap_or_else(silence) {
                 result @ TrialResult::Interrupted(_) => interrupted = Some(result),
@@ -97,6 +109,8 @@ impl UploadCheckQueue {
     async fn offer(
         &self,
         package: &Arc<ProblemPackage>,
+        task: &TrialTask,
+        urgency: Urgency,
         excluded: &[String],
     ) -> Option<(String, Option<TrialResult>)> {
         let (_, announce) = self.cluster.get()?;
@@ -105,6 +119,8 @@ impl UploadCheckQueue {
         self.offers.lock().push(Offer {
             token,
             package: Arc::clone(package),
+            task: task.clone(),
+            urgency,
             excluded: excluded.to_vec(),
             claimed_by: None,
             reported_at: Instant::now(),
@@ -167,6 +183,8 @@ impl UploadCheckQueue {
             token: offer.token,
             problem: offer.package.id.clone(),
             hash: offer.package.hash,
+            task: offer.task.clone(),
+            urgency: offer.urgency,
         })
     }
 

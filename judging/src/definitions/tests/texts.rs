@@ -36,6 +36,21 @@ fn typed_testcases_are_normalised_under_every_comparison() {
 }
 
 #[test]
+fn the_gate_reports_a_typed_testcase_under_the_path_that_it_has_moved_to() {
+    let dir = tempfile::tempdir().unwrap();
+    let body = json!({"comparison": "exact", "testcases": [
+        {"input": "1\n", "output": "1\n"}, {"input": "2\n", "output": "2\n"}]});
+    let old = create(&dir.path().join("p"), body).unwrap();
+    let change = parse(json!({"input": "3\r\n", "sample": true})).unwrap();
+    let new = edit(&old, &Edit::ReplaceTestcase(2, change)).unwrap();
+    let passed = packages::Gate::default().pass(new).unwrap();
+    assert_eq!(
+        json!(passed.origin.normalised),
+        json!([{"path": "data/sample/0001.in", "changes": "CRLF or CR"}])
+    );
+}
+
+#[test]
 fn a_testcase_keeps_its_bytes_through_the_gate_and_a_move_if_it_asks_for_that() {
     let dir = tempfile::tempdir().unwrap();
     let body = json!({"fixLineEndings": false, "testcases": [

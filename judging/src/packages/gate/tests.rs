@@ -36,11 +36,14 @@ fn check(files: &[(&str, &[u8])]) -> Result<(Vec<u8>, String), String> {
 
 #[test]
 fn text_becomes_plain_and_the_report_names_each_change() {
-    let all: [(&[u8], &[u8], &str); 8] = [
+    let all: [(&[u8], &[u8], &str); 11] = [
         (b"a\nb\n", b"a\nb\n", ""),
         (b"", b"", ""),
         (b"a\r\nb\rc\r\n", b"a\nb\nc\n", "CRLF or CR"),
         (b"a\r\nb", b"a\nb\n", "CRLF or CR, no last line break"),
+        (b"a\r\r\nb\r\r\r\n\r\n", b"a\nb\n\n", "CRLF or CR"),
+        (b"a\r\rb\r\r", b"a\n\nb\n\n", "CRLF or CR"),
+        (b"\ra\n\r", b"\na\n\n", "CRLF or CR"),
         (b"a ", b"a \n", "no last line break"),
         (b"\xef\xbb\xbfa\n", b"a\n", "byte-order mark"),
         (b"\xff\xfe\xf6\0\r\0\n\0", "\u{f6}\n".as_bytes(), "UTF-16"),
@@ -54,9 +57,9 @@ fn text_becomes_plain_and_the_report_names_each_change() {
 
 #[test]
 fn characters_and_line_breaks_may_cross_the_pieces_that_are_read() {
-    for padding in 0..8 {
+    for padding in 0..9 {
         let start = "x".repeat(padding);
-        let saved = start.clone() + &"\u{6b63}\u{786e}\r\n".repeat(20_000);
+        let saved = start.clone() + &"\u{6b63}\u{786e}\r\r\n".repeat(20_000);
         let live = start + &"\u{6b63}\u{786e}\n".repeat(20_000);
         assert_eq!(
             check(&[(ANSWER, saved.as_bytes())]).unwrap().0,
@@ -105,6 +108,71 @@ fn a_package_can_waive_a_finding_but_not_with_a_misspelt_key() {
     assert!(check(&[skipped, ("gavel.yaml", b"ignore_leftovers: true")]).is_ok());
     let refusal = check(&[("gavel.yaml", b"keep_byte: [data]")]).unwrap_err();
     assert!(refusal.contains("keep_byte"), "{refusal}");
+}
+
+#[test]
+fn an_exception_that_matches_nothing_is_refused_but_loads() {
+    let with = |exceptions: &str| check(&[("gavel.yaml", exceptions.as_bytes())]);
+    let wrong = "true [data/secret/*.in] [secret/1.in] [data\\secret\\1.in] [.] [./] [''] \
+        [data//secret] [data/../data] [/data] [data/secret/2.in] [data,Data]";
+    for entry in wrong.split_whitespace() {
+        let refusal = with(&format!("keep_bytes: {entry}")).unwrap_err();
+        assert!(refusal.contains("of keep_bytes matches no"), "{refusal}");
+    }
+    for entry in ["true", "[checker.cpp]", "['data/*.in']", "[.]", "[p]"] {
+        let refusal = with(&format!("waive: {entry}")).unwrap_err();
+        assert!(refusal.contains("of waive matches no"), "{refusal}");
+    }
+    for right in [
+        "keep_bytes: data",
+        "keep_bytes: [./data/secret/, data/secret/1.in]",
+        "waive: [problem.yaml, p/data, data/secret/left out.in]",
+    ] {
+        assert!(with(right).is_ok(), "{right}");
+    }
+}
+
+#[test]
+fn an_edit_drops_the_exceptions_whose_files_are_gone() {
+    let dir = tempfile::tempdir().unwrap();
+    let exceptions = ("gavel.yaml", &b"waive: [notes.txt, problem.yaml]"[..]);
+    let old = package(&dir, "old", &[exceptions, ("notes.txt", b"")]);
+    let gate = Gate {
+        edited: Some(&old),
+        ..Gate::default()
+    };
+    let new = gate.pass(package(&dir, "new", &[exceptions])).unwrap();
+    assert_eq!(new.package.exceptions.waiver.paths, ["problem.yaml"]);
+    assert!(Gate::default().check(&new.package).is_ok());
+    let added = ("gavel.yaml", &b"waive: [notes.txt, typo]"[..]);
+    assert!(gate.pass(package(&dir, "added", &[added])).is_err());
+}
+
+#[test]
+fn originals_are_left_for_an_accepted_solution_and_pass_the_gate_unchanged() {
+    let dir = tempfile::tempdir().unwrap();
+    let files: [(&str, &[u8]); 5] = [
+        ("gavel.yaml", b"keep_bytes: data/secret/1.in"),
+        ("data/secret/1.in", b"1"),
+        ("data/secret/2.in", b"2\r\n"),
+        ("data/secret/2.ans", b"2\n"),
+        ("submissions/accepted/a.py", b"print(input())\n"),
+    ];
+    let pass = |package| Gate::default().pass(package).unwrap();
+    let unsolved = pass(package(&dir, "unsolved", &files[..4])).package;
+    assert!(!Originals::beside(&unsolved.root).exist());
+
+    let saved = package(&dir, "p", &files);
+    let converted = pass(saved.clone()).package;
+    let originals = Originals::beside(&converted.root);
+    assert_eq!(originals.testcases(&converted), [1]);
+    let restored = originals.restore(&converted, &dir.path().join("kept/p"));
+    let restored = restored.unwrap();
+    assert_eq!(restored.data_hash, saved.data_hash);
+    assert_eq!(load(&converted.root).unwrap().hash, converted.hash);
+    let again = pass(load(&restored.root).unwrap());
+    assert_eq!(again.package.hash, restored.hash);
+    assert!(again.origin.normalised.is_empty());
 }
 
 #[test]

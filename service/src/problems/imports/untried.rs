@@ -8,7 +8,7 @@ use cluster::transfer::builds::PACKAGE_DIR;
 use formats::plan::BuildPlan;
 use judging::definitions::{Editor, ProblemBody};
 use judging::ids::ProblemId;
-use judging::packages::{self, AllowedDeviations};
+use judging::packages::{self, AllowedDeviations, Originals};
 use serde::{Deserialize, Serialize};
 
 use super::{ImportJob, StartedImport};
@@ -41,7 +41,10 @@ impl Service {
         let (dir, staged) = pending.files.ok_or(Refusal::Failed)?;
         let turn = pending.turn.ok_or(Refusal::Failed)?;
         let dir = blocking(move || {
-            let moved = std::fs::rename(&staged.package.root, dir.path().join(PACKAGE_DIR));
+            let root = &staged.package.root;
+            let target = dir.path().join(PACKAGE_DIR);
+            let moved = std::fs::rename(root, &target)
+                .and_then(|()| Originals::beside(root).move_to(&target));
             moved.map_err(|error| Refusal::internal("stage a package", &error))?;
             Ok(dir)
         });
@@ -105,6 +108,7 @@ impl Service {
         let members = packages::list_package_entries(&job.package(), &leniency).map_err(broken)?;
         let root = incoming.path().join(id.as_str());
         Editor::copy(&members, &root, true)
+            .and_then(|()| Originals::beside(&job.package()).link_to(&root))
             .map_err(|error| Refusal::internal("stage a package", &error))?;
         let mut package = packages::load_with(&root, &leniency).map_err(broken)?;
         let staged = StagedPackage {

@@ -101,6 +101,6 @@ impl BuildWorker {
             packages::load_with(&root, &AllowedDeviations::for_imported())
         });
         let package = Arc::new(loaded.await?.map_err(io::Error::other)?);
-        Ok(preflight::run_preflight(&self.env, &package).await)
+        Ok(preflight::run_task(&self.env, &package, &claim.task, claim.urgency).await)
     }
 }
