@@ -415,6 +415,7 @@ impl<'a> ProgressReader<'a> {
             Some(None) => return Ok(None),
             Some(Some(outcome)) if outcome.is_overridden => {
                 let scale = ScoreScale {
+                    is_scored: outcome.lacks_full_score(),
                     minimises: tally.minimises,
                     max_score: outcome.max_score,
                     ..ScoreScale::default()

@@ -26,6 +26,7 @@ pub struct Settings {
     /// problem, drops those of an override, and takes some partial scores for ICPC solves.
     /// Versions 1 and 2 round the score of each problem before they add it to the total.
     /// Versions 1 to 3 know only the full scores that problems state.
+    /// Versions 1 to 4 let any positive score solve a problem that has no full score.
     #[serde(default = "first_version")]
     pub scoring_version: u32,
     /// The penalty for a rejected submission. `None` is the default of the scoring rules.
@@ -170,7 +171,7 @@ impl Settings {
     pub const MAX_TRIES: u32 = 1000;
 
     /// The version of the scoring rules that new contests get.
-    pub const SCORING_VERSION: u32 = 4;
+    pub const SCORING_VERSION: u32 = 5;
 
     /// Whether the contest keeps version 1 of the scoring rules.
     #[must_use]
@@ -188,6 +189,18 @@ impl Settings {
     #[must_use]
     pub fn uses_derived_full_scores(&self) -> bool {
         self.scoring_version >= 4
+    }
+
+    /// Whether no score solves a problem that has no full score.
+    #[must_use]
+    pub fn solves_only_with_full_score(&self) -> bool {
+        self.scoring_version >= 5
+    }
+
+    /// Whether the rules count only solves, so that a problem without a full score cannot count.
+    #[must_use]
+    pub fn requires_full_scores(&self) -> bool {
+        self.scoring == Scoring::Icpc && self.solves_only_with_full_score()
     }
 
     /// Returns the penalty for a rejected submission, in minutes.

@@ -39,6 +39,7 @@ mod records;
 mod resolver;
 pub mod scoreboards;
 mod scoring_version;
+mod solvability;
 pub mod standings;
 mod tries;
 mod user_teams;

@@ -73,9 +73,9 @@ impl Service {
             Migration::ProblemIdentities => self.record_reused_problem_ids().await,
             Migration::ReplyCursor => store_reply_cursor(&self.migrations.records).await,
             Migration::ScoringRules => self.store_rules_of_submitted_problems().await,
-            Migration::UpcomingContests | Migration::DerivedFullScores => {
-                self.upgrade_scoring_of_upcoming_contests().await
-            }
+            Migration::UpcomingContests
+            | Migration::DerivedFullScores
+            | Migration::RequiredFullScores => self.upgrade_scoring_of_upcoming_contests().await,
             Migration::UploadVisibilities => self.decide_visibility_of_uploads().await,
             Migration::DecisionHistory => self.record_decision_history().await,
             Migration::WebhookSecrets => self.webhooks().store_derived_secrets().await.map(drop),

@@ -40,11 +40,13 @@ pub enum Migration {
     DecisionHistory,
     /// Stores the tenants' default webhook secrets, which derived from a key.
     WebhookSecrets,
+    /// Repeats `UpcomingContests` for version 5 of the rules, in which only a full score solves.
+    RequiredFullScores,
 }
 
 impl Migration {
     /// All steps, in the order in which they are taken.
-    pub const ALL: [Self; 10] = [
+    pub const ALL: [Self; 11] = [
         Self::SkippedMessages,
         Self::ProblemIdentities,
         Self::ReplyCursor,
@@ -55,6 +57,7 @@ impl Migration {
         Self::ErasedText,
         Self::DecisionHistory,
         Self::WebhookSecrets,
+        Self::RequiredFullScores,
     ];
 
     /// The row that says that this step and all earlier ones are complete.

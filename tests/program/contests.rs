@@ -10,6 +10,7 @@ pub(crate) mod demo;
 mod failed_testcases;
 mod files;
 mod final_results;
+mod full_scores;
 mod identities;
 pub(crate) mod importing;
 mod large;

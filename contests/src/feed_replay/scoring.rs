@@ -301,6 +301,8 @@ impl Feed {
             max_score,
             subtasks: subtasks.cloned().unwrap_or_default(),
             scheme,
+            // Only the jury gives a score without a scheme or a maximum.
+            is_overridden: version == Some(&(None, None)),
             ..verdict.into()
         }
     }

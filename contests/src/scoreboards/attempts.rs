@@ -79,6 +79,7 @@ impl Rule {
     /// Returns the points of a submission. Under ICPC rules every success has the same.
     fn points(self, outcome: &Outcome) -> Points {
         match (outcome.verdict, self.scoring) {
+            (Verdict::Ac, Scoring::Icpc) if self.valuation.is_unsolvable(outcome) => 0,
             (Verdict::Ac, Scoring::Icpc) => {
                 let required = self
                     .valuation
@@ -142,7 +143,8 @@ impl Rule {
 
     fn is_full(self, points: Points, outcome: &Outcome) -> bool {
         let max = outcome.max_score.filter(|_| self.scoring != Scoring::Icpc);
-        points > 0 && max.is_none_or(|max| points >= to_points(max))
+        let is_reached = points > 0 && max.is_none_or(|max| points >= to_points(max));
+        is_reached && !self.valuation.is_unsolvable(outcome)
     }
 }
 

@@ -235,6 +235,7 @@ impl Game {
             for cell in &row.problems {
                 let solves = |outcome: &Outcome| {
                     let scale = ScoreScale {
+                        is_scored: outcome.lacks_full_score(),
                         max_score: outcome.max_score,
                         ..ScoreScale::default()
                     };

@@ -141,6 +141,14 @@ impl Outcome {
             .is_some_and(|it| it.0.starts_with(Subtask::PATH_PREFIX))
     }
 
+    /// Whether it has a score of a problem without a full score. The jury can give a score for a
+    /// pass-fail problem too, which has no scheme.
+    #[must_use]
+    pub fn lacks_full_score(&self) -> bool {
+        let is_scored = !self.is_overridden || self.scheme.is_some();
+        is_scored && self.score.is_some() && self.max_score.is_none()
+    }
+
     /// Returns whether an accepted submission with this score solves a problem under ICPC rules.
     #[must_use]
     pub fn is_solving_score(score: Option<f64>, required: Option<f64>) -> bool {

@@ -47,7 +47,7 @@ impl ScoreboardInputs {
         let scoring = Some(contest.settings.scoring)
             .filter(|it| it.combines_subtasks_across_submissions())?;
         let listed = contest.problem_entry(problem)?;
-        let valuation = ProblemValuation::of(contest, listed).unscaled();
+        let valuation = ProblemValuation::of(contest, listed).for_progress();
         let rule = Rule { scoring, valuation };
         let clock = contest.schedule.clock_of(contest.teams.get(team)?);
         let mut attempts = Attempts::default();

@@ -24,6 +24,8 @@ pub struct ProblemValuation {
     pub(super) is_exact: bool,
     /// Whether a full score counts that the problem does not state.
     uses_derived_max: bool,
+    /// Whether no score solves a problem that has no full score.
+    solves_only_with_full_score: bool,
 }
 
 impl ProblemValuation {
@@ -38,13 +40,16 @@ impl ProblemValuation {
             is_legacy: contest.settings.has_legacy_scoring(),
             is_exact: contest.settings.rounds_only_totals(),
             uses_derived_max: contest.settings.uses_derived_full_scores(),
+            solves_only_with_full_score: contest.settings.solves_only_with_full_score(),
         }
     }
 
-    /// Returns a valuation that leaves scores on the problem's own scale.
-    pub(super) fn unscaled(self) -> Self {
+    /// Returns the valuation for the progress of users. It leaves scores on the problem's own
+    /// scale, and under no version of the rules solves a problem that has no full score.
+    pub(super) fn for_progress(self) -> Self {
         Self {
             is_given: false,
+            solves_only_with_full_score: true,
             ..self
         }
     }
@@ -73,6 +78,12 @@ impl ProblemValuation {
     #[must_use]
     pub fn required_score(self, max_score: Option<f64>, needs_full_score: bool) -> Option<f64> {
         max_score.filter(|_| needs_full_score || !self.is_legacy)
+    }
+
+    /// Whether an outcome in points solves nothing, because its problem has no full score.
+    #[must_use]
+    pub fn is_unsolvable(self, outcome: &Outcome) -> bool {
+        self.solves_only_with_full_score && outcome.lacks_full_score()
     }
 
     /// Returns an outcome with its scores in points.
@@ -124,9 +135,10 @@ impl ProblemValuation {
 
 #[cfg(test)]
 mod tests {
-    use judging::ids::Timestamp;
+    use judging::ids::{SubmissionId, Timestamp};
 
     use super::*;
+    use crate::scoreboards::attempts::{Attempts, Rule};
     use crate::scoreboards::tests::contest;
 
     #[test]
@@ -150,6 +162,49 @@ mod tests {
             let valuation = ProblemValuation::of(&contest, &contest.problems[0]);
             let valued = valuation.convert_to_contest_points(&outcome);
             assert_eq!((valued.score, valued.max_score), expected, "{version}");
+        }
+    }
+
+    #[test]
+    fn score_without_a_full_score_solves_nothing_from_version_5_of_the_rules() {
+        let judged = Outcome {
+            score: Some(1.0),
+            scheme: Some(7),
+            ..Verdict::Ac.into()
+        };
+        let overridden = Outcome {
+            is_overridden: true,
+            ..judged.clone()
+        };
+        let pass_fail_override = Outcome {
+            scheme: None,
+            ..overridden.clone()
+        };
+        for scoring in [
+            Scoring::Icpc,
+            Scoring::Ioi,
+            Scoring::IoiBest,
+            Scoring::IoiLast,
+            Scoring::Atcoder,
+        ] {
+            for (version, outcome, expected) in [
+                (4, &judged, true),
+                (5, &judged, false),
+                (5, &overridden, false),
+                (5, &pass_fail_override, true),
+            ] {
+                let mut contest = contest();
+                contest.settings.scoring_version = version;
+                contest.settings.scoring = scoring;
+                let valuation = ProblemValuation::of(&contest, &contest.problems[0]);
+                let rule = Rule { scoring, valuation };
+                let mut attempts = Attempts::default();
+                let moment = (Timestamp(1), SubmissionId(Default::default()));
+                attempts.set(rule, moment, Some(Some(outcome.clone().into())));
+                let worth = attempts.worth(rule);
+                assert_eq!(worth.solved, expected, "{scoring:?} {version} {outcome:?}");
+                assert_eq!(worth.points > 0, expected || scoring != Scoring::Icpc);
+            }
         }
     }
 

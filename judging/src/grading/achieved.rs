@@ -34,6 +34,7 @@ impl ScoreScale {
         let solved = !samples_only && self.counts_as_solved(verdict, score);
         let wording = || match score {
             None => "the samples passed".to_owned(),
+            Some(it) if it > 0.0 && self.lacks_full_score() => format!("score: {it}"),
             Some(it) if it > 0.0 => format!("partial score: {}", score_text(it, self.max_score)),
             Some(it) => format!("no points: {}", score_text(it, self.max_score)),
         };

@@ -32,10 +32,20 @@ impl ScoreScale {
         }
     }
 
+    /// Whether higher scores are better, and nothing bounds them. No score solves such a problem.
+    #[must_use]
+    pub fn lacks_full_score(self) -> bool {
+        self.is_scored && !self.minimises && self.max_score.is_none()
+    }
+
     /// Returns whether a judgement with this verdict and score solves the problem.
     #[must_use]
     pub fn counts_as_solved(self, verdict: Verdict, score: Option<f64>) -> bool {
-        let is_full = |it: f64| it > 0.0 && it + TOLERANCE >= self.max_score.unwrap_or(0.0);
+        let is_full = |score: f64| match self.max_score {
+            Some(max) => score > 0.0 && score + TOLERANCE >= max,
+            // The jury can give points for a pass-fail problem.
+            None => score > 0.0 && !self.is_scored,
+        };
         verdict == Verdict::Ac && (self.minimises || score.is_none_or(is_full))
     }
 }
@@ -53,6 +63,34 @@ impl ProblemPackage {
             max_score,
             is_max_derived: max_score.is_some() && self.stated_max_score().is_none(),
             needs_full_score: self.scoring.is_some(),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_score_solves_a_problem_without_a_full_score() {
+        // Whether it is scored, whether it minimises, its full score, a score, and the result.
+        for (is_scored, minimises, max_score, score, expected) in [
+            (true, false, None, Some(1.0), false),
+            (true, false, None, Some(1e300), false),
+            (true, false, Some(100.0), Some(99.0), false),
+            (true, false, Some(100.0), Some(100.0), true),
+            (true, true, None, Some(7.0), true),
+            (false, false, None, None, true),
+            (false, false, None, Some(100.0), true),
+        ] {
+            let scale = ScoreScale {
+                is_scored,
+                minimises,
+                max_score,
+                ..ScoreScale::default()
+            };
+            let solves = scale.counts_as_solved(Verdict::Ac, score);
+            assert_eq!(solves, expected, "{score:?} of {scale:?}");
         }
     }
 }

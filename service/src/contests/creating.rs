@@ -246,6 +246,7 @@ impl Service {
         contest.settings.scoring_version = Settings::SCORING_VERSION;
         self.check_references(caller, None, &mut contest)?;
         self.bind_problems(tx, caller, (None, &mut contest), &problems)?;
+        self.require_full_scores(tx, caller, (None, &contest), &[])?;
         contest.id = self.new_id(caller, &contest, requested.as_deref())?;
         tx.add_write_dependency(Aggregate::contest(&contest.id))?;
         tx.add_write_dependency(Part::Teams.of(&contest.id))?;

@@ -175,6 +175,7 @@ impl Service {
             (Some(&old), &mut edit.new),
             &requested,
         )?;
+        self.require_full_scores(&mut edit.tx, caller, (Some(&old), &edit.new), &[])?;
         edit.warnings = body.warnings(Some(&old), &edit.new);
         if requested.has_list || edit.new.schedule != old.schedule {
             edit.warnings

@@ -45,7 +45,7 @@ impl Service {
         // The operator may have another problem with the same name.
         let listed = contest.problem_entry(problem);
         match listed.is_some_and(|it| self.listed_problem(&contest, &it.id) == *problem) {
-            true => Ok(()),
+            true => self.check_solvable(&contest, problem),
             false => {
                 Err(drafts::DraftError::from(contests::SubmissionRejection::UnknownProblem).into())
             }

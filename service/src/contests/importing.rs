@@ -339,6 +339,8 @@ impl Service {
             (Some(&edit.old), &mut edit.new),
             &requested,
         )?;
+        let change = (Some(&*edit.old), &edit.new);
+        self.require_full_scores(&mut edit.tx, caller, change, &prepared.brought)?;
         logos::write_used(&mut edit, &prepared.import.logos)?;
         edit.write(caller, "import");
         self.access()

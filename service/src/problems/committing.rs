@@ -228,6 +228,9 @@ impl Service {
         if !outcome.changed {
             return Ok(self.uploaded_view(caller, held, self.shown_visibility(id), outcome));
         }
+        if replaces_version {
+            self.check_contests_keep_full_score(tx, caller, id, package)?;
+        }
         let change = self.visibility_change(id, visibility);
         let mut warnings = match self.problems.library.active_version(id) {
             None => self.begin_identity(tx, id, visibility)?,

@@ -80,14 +80,17 @@ impl Service {
     /// programs need a trial is stored when it has passed that.
     pub async fn adopt_changed_directories(&self) -> Result<(), Refusal> {
         self.access().wait_for_cluster_changes().await?;
-        let library = &self.problems.library;
-        for (id, directory) in library.overridden_directories() {
-            let in_use = library.get(&id).map(|it| it.trial_hash());
-            let needs_trial = directory
-                .as_ref()
-                .is_some_and(|it| has_jury_programs(it) && Some(it.trial_hash()) != in_use);
-            self.adopt_if_changed(&id, directory.as_ref(), needs_trial)
-                .await?;
+        for id in self.problems.library.problems_with_overridden_directories() {
+            match retrying(|| self.adopt_directory(&id)).await {
+                // The directory has changed again since it was read, or a contest's rules refuse
+                // it. The next start reads it anew.
+                Err(
+                    error @ (Refusal::Problem(ProblemError::Package { .. }) | Refusal::Conflict(_)),
+                ) => {
+                    tracing::error!(problem = %id, %error, "a changed directory cannot be stored");
+                }
+                result => result?,
+            }
         }
         Ok(())
     }

@@ -188,7 +188,6 @@ impl Service {
                     requested.warnings(pending.base.as_deref(), &staged.package, &source_name);
                 pending.warnings.extend(found);
             }
-            pending.warnings.extend(full_score_warning(&staged.package));
             let replaces = current.is_some_and(|it| it.hash != staged.package.hash);
             pending.warnings.extend(replacement.filter(|_| replaces));
             pending.files = Some((incoming, staged));
@@ -289,14 +288,6 @@ impl Service {
             }
         }
     }
-}
-
-/// Without a full score, a partial score cannot be told from a solution.
-fn full_score_warning(package: &ProblemPackage) -> Option<String> {
-    let scale = package.score_scale();
-    let text = "nothing bounds the scores that its programs give, so there is no full score and any \
-        score above 0 counts as solved; set max_score, or range in a legacy package";
-    (scale.is_scored && !scale.minimises && scale.max_score.is_none()).then(|| text.to_owned())
 }
 
 /// Archives of different problems often have folders with the same name.

@@ -34,7 +34,7 @@ pub(crate) struct State {
 }
 
 impl Record for State {
-    const VERSION: u8 = 3;
+    const VERSION: u8 = 4;
 }
 
 /// Values of which one changes with every write that concerns derived rows.

@@ -89,7 +89,7 @@ fn final_ranks_from_rounded_scores_stay_until_an_organiser_accepts_exact_totals(
         [0, 1].map(|row| format!("{} {}", rows[row]["rank"], rows[row]["score"]))
     };
     until("the upcoming contest has the new rules", || {
-        get("upcoming")["scoringVersion"] == 4
+        get("upcoming")["scoringVersion"] == 5
     });
     let rounded = ["1 66.666667", "2 66.666666"];
     assert_eq!(results(), rounded);
@@ -113,7 +113,7 @@ fn a_started_contest_keeps_its_scoring_until_an_organiser_accepts_the_new_one() 
         who.send(server.url(), &line.replace(' ', " /api/v1/contests/"), body)
     };
     until("the upcoming contest has the new rules", || {
-        get("upcoming")["scoringVersion"] == 4
+        get("upcoming")["scoringVersion"] == 5
     });
     let upgrade = json!({"scoringVersion": 2});
     send("PATCH ioi", &upgrade).refused(409, "conflict");

@@ -17,7 +17,7 @@
 
   const { contest, context }: TabProps = $props();
   /** The newest version of the scoring rules. */
-  const SCORING_VERSION = 4;
+  const SCORING_VERSION = 5;
   const [acting, deleting] = [new Action(), new Action()];
   let minutes = $state(15);
   const isOver = $derived(contest.phase === "over");

@@ -88,12 +88,13 @@ export function subtaskName({ name }: { name: string }, index: number) {
 }
 
 /** Whether a submission has some points, in a contest that counts only solutions. */
-export function isRejectedTry({ verdict, solved, samplesOnly, contest }: Judged) {
+export function isRejectedTry({ verdict, solved, samplesOnly, maxScore, contest }: Judged) {
   const rules = contest && me.contest?.id === contest ? me.contest : undefined;
-  // Under version 1 of the rules, a partial score can solve a problem.
-  return (
-    verdict === "AC" && solved === false && !samplesOnly && rules?.scoring === "icpc" && rules.scoringVersion !== 1
-  );
+  // A partial score can solve a problem under version 1 of the rules, and up to version 4 if it
+  // has no full score.
+  const firstStrictVersion = maxScore == null ? 5 : 2;
+  const isStrict = rules?.scoring === "icpc" && rules.scoringVersion >= firstStrictVersion;
+  return verdict === "AC" && solved === false && !samplesOnly && isStrict;
 }
 
 /** Formats a score like "33.33 / 100". Rounding never makes it look full or zero. */
@@ -113,7 +114,9 @@ export function verdictOf(judged: Judged) {
   // A submission has `solved`, and a single testcase has `partial`.
   const isPartial = verdict === "AC" && (solved === false || judged.partial);
   const isRejected = isRejectedTry(judged);
-  const partialWord = isRejected ? "Rejected" : score === 0 ? "No points" : "Partly correct";
+  // Without a full score, nothing says that a score is only a part.
+  const scoredWord = solved === false && judged.maxScore == null ? "Valid" : "Partly correct";
+  const partialWord = isRejected ? "Rejected" : score === 0 ? "No points" : scoredWord;
   const word = isPartial ? partialWord : (VERDICTS[verdict] ?? verdict);
   const name = score == null ? word : `${word}, ${scoreText(score, judged.maxScore)}`;
   if (ignored) return { text: `Ignored (${name})`, tone: "warn" };

@@ -11,6 +11,7 @@ use judging::packages::{Gate, ProblemPackage};
 
 use super::Severity::{Error, Warning};
 use super::{Check, Finding, Severity};
+use crate::contests::solvability::NO_FULL_SCORE;
 use crate::{Caller, Rights, Role, Service};
 
 /// The severity, code and the rest of a sentence that starts with a problem.
@@ -180,7 +181,12 @@ impl Check<'_> {
             add(true, Warning, "memory_limit_too_high", &what);
         }
         let what = "has scores, but ICPC rules count only whether it is solved, not partial scores";
-        add(kind.scoring && is_icpc, Warning, "scores_ignored", what);
+        if self.contest.settings.requires_full_scores() && package.score_scale().lacks_full_score()
+        {
+            add(true, Error, "no_full_score", NO_FULL_SCORE);
+        } else {
+            add(kind.scoring && is_icpc, Warning, "scores_ignored", what);
+        }
         let what = "prefers lower scores, so it gets all of its points or none";
         add(
             kind.scoring && kind.minimise && !is_icpc,

@@ -264,10 +264,9 @@ impl Rules {
         let valued = points.convert_to_contest_points(judgement.outcome);
         let score = valued.score;
         let required = points.required_score(valued.max_score, judgement.needs_full_score);
+        let solves = Outcome::is_solving_score(score, required) && !points.is_unsolvable(&valued);
         match (self.scoring, judgement.outcome.verdict) {
-            (Scoring::Icpc, Verdict::Ac) if !Outcome::is_solving_score(score, required) => {
-                (Verdict::Wa, None)
-            }
+            (Scoring::Icpc, Verdict::Ac) if !solves => (Verdict::Wa, None),
             (Scoring::Icpc, verdict) => (verdict, None),
             (_, Verdict::Ac) => (
                 Verdict::Ac,

@@ -1,12 +1,13 @@
 //! Compares an import with what exists. All functions block, and none stores anything.
 
 use contests::imports::{AccountKind, Import, ImportDiagnostics, ListedProblem};
-use contests::{Contest, ContestBody, Phase};
+use contests::{Contest, ContestBody, Phase, Scoring};
 use judging::ids::{ProblemId, Timestamp};
 use judging::tenants::OPERATOR_TENANT;
 
 use super::report::State;
 use super::{PreparedImport, people};
+use crate::contests::solvability::NO_FULL_SCORE;
 use crate::contests::{logos, previews};
 use crate::problems::{Bundle, BundledProblem, Turn};
 use crate::{Caller, Refusal, Service};
@@ -66,6 +67,7 @@ impl Service {
         // Reading packages takes long, and their list may be what is wrong.
         if import.notes.check().is_ok() {
             self.plan_problems(caller, prepared, bundle)?;
+            self.plan_full_scores(caller, prepared);
         }
         Ok(())
     }
@@ -173,6 +175,27 @@ impl Service {
             prepared.problem_states.insert(name.0, state);
         }
         Ok(())
+    }
+
+    /// Notes the problems that nobody could solve under the contest's rules.
+    fn plan_full_scores(&self, caller: &Caller, prepared: &mut PreparedImport) {
+        let contest = &prepared.new;
+        let change = (prepared.old.as_deref(), contest);
+        let notes = &mut prepared.import.notes;
+        if let Err(refusal) = self.check_full_scores(caller, change, &prepared.brought) {
+            notes.error(CONTEST, refusal);
+        }
+        for version in &prepared.versions {
+            let name = version.id().name_seen_by_tenant(&contest.tenant);
+            let is_new = !change.0.is_some_and(|old| old.has_problem(&name.into()));
+            if let Some(package) = version.package()
+                && package.score_scale().lacks_full_score()
+                && (self.refuses_unbounded_version(contest, version.id())
+                    || is_new && contest.settings.scoring == Scoring::Icpc)
+            {
+                notes.error(&format!("problem {name}"), format!("it {NO_FULL_SCORE}"));
+            }
+        }
     }
 
     fn stage_listed(

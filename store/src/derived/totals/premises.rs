@@ -35,6 +35,7 @@ struct Adoption {
 /// What decides whether a score solves a problem.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Encode, Decode)]
 struct FullScore {
+    is_scored: bool,
     minimises: bool,
     max_score: Option<f64>,
 }
@@ -49,7 +50,7 @@ struct FullScores {
 }
 
 impl Record for FullScores {
-    const VERSION: u8 = 1;
+    const VERSION: u8 = 2;
 }
 
 impl FullScores {
@@ -88,6 +89,7 @@ impl Batch<'_> {
         };
         Ok(full_score.is_some_and(|full| {
             let scale = ScoreScale {
+                is_scored: full.is_scored,
                 minimises: full.minimises,
                 max_score: full.max_score,
                 ..ScoreScale::default()
@@ -176,6 +178,7 @@ impl Batch<'_> {
             max_score = scheme.and_then(|scheme| scheme.derived_max_score());
         }
         Ok(Some(FullScore {
+            is_scored: rules.is_scored,
             minimises: rules.minimises,
             max_score,
         }))
