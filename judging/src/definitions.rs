@@ -12,6 +12,7 @@ mod error;
 mod group_names;
 mod keeping;
 mod kept_bytes;
+mod language_factors;
 mod parts;
 mod programs;
 mod reading;
@@ -23,8 +24,8 @@ mod testcases;
 mod tests;
 
 pub use body::{
-    Checker, Comparison, ExpectedVerdict, Group, GroupScoring, ProblemBody, Solution,
-    StatementImage, TestcaseBody, Visibility, parse, read_json,
+    Checker, Comparison, ExpectedVerdict, Group, GroupScoring, LanguageFactors, ProblemBody,
+    Solution, StatementImage, TestcaseBody, Visibility, parse, read_json,
 };
 pub use editor::{Edit, Editor, SourceNameLookup};
 pub use effects::RequestedSettings;

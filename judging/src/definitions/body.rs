@@ -39,6 +39,9 @@ pub struct ProblemBody {
     /// The output limit of a run. Defaults to 8 MiB, and is raised to fit the largest answer.
     #[serde(default, deserialize_with = "whole_number")]
     pub output_limit_bytes: Option<u64>,
+    /// Factors of the time and memory limits for up to 100 languages, by their ids. They replace
+    /// all earlier ones.
+    pub language_factors: Option<BTreeMap<String, LanguageFactors>>,
     /// The main statement in Markdown, with formulas between dollar signs. It is the English one,
     /// unless the problem has statements only in other languages. Empty: no text.
     pub statement: Option<String>,
@@ -56,6 +59,8 @@ pub struct ProblemBody {
     #[serde(default, deserialize_with = "present")]
     #[schema(value_type = Option<f64>)]
     pub tolerance: Option<Option<f64>>,
+    /// Whether the comparison takes `A` to `Z` for `a` to `z`. Defaults to false.
+    pub ignore_case: Option<bool>,
     /// A program that judges the output, in place of a comparison.
     pub checker: Option<Checker>,
     /// The paths whose findings are accepted, at most 100, such as `output_validator` for a checker
@@ -87,6 +92,18 @@ pub struct ProblemBody {
     pub solutions: Option<Vec<Solution>>,
 }
 
+/// What multiplies the limits of a problem for one language, and for those that extend it.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct LanguageFactors {
+    /// The factor of the time limit, at most 100. It replaces the server's for this language.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub time: Option<f64>,
+    /// The factor of the memory limit, at most 100.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub memory: Option<f64>,
+}
+
 /// An image of a statement.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
@@ -110,7 +127,7 @@ pub enum Visibility {
     Public,
 }
 
-/// How output is compared with the answer. Letter case always matters.
+/// How output is compared with the answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Comparison {

@@ -1,5 +1,5 @@
-//! Combines a request's `comparison` and `tolerance` with the stored flags of the default
-//! validator.
+//! Combines a request's `comparison`, `tolerance` and `ignoreCase` with the stored flags of the
+//! default validator.
 
 use std::collections::BTreeMap;
 
@@ -28,11 +28,17 @@ pub(super) fn flags(
         if is_excluded || body.tolerance.is_some() {
             (new.absolute, new.relative) = (None, None);
         }
-        new.case_sensitive = true;
+        let becomes_exact = wanted == Comparison::Exact && !new.space_change_sensitive;
+        new.case_sensitive |= old.is_none() || becomes_exact;
         new.line_sensitive = wanted == Comparison::Lines;
         new.space_change_sensitive = wanted == Comparison::Exact;
     } else if old.is_none() {
-        return refuse("does not apply to this problem's checker; add comparison to replace it");
+        let field = given.map_or("ignoreCase", |_| "tolerance");
+        let reason = "does not apply to this problem's checker; add comparison to replace it";
+        return Err(invalid(field, reason));
+    }
+    if let Some(ignores_case) = body.ignore_case {
+        new.case_sensitive = !ignores_case;
     }
     if given.is_some_and(|it| it < 0.0) {
         return refuse("must be at least 0");

@@ -28,6 +28,8 @@ impl RequestedSettings {
                 output_limit_bytes: body.output_limit_bytes,
                 comparison: body.comparison,
                 tolerance: body.tolerance,
+                ignore_case: body.ignore_case,
+                language_factors: body.language_factors.clone(),
                 languages: body.languages.clone(),
                 fork_server: body.fork_server,
                 ..ProblemBody::default()
@@ -79,6 +81,10 @@ impl RequestedSettings {
             let fields = applying([
                 (body.time_limit_ms.is_some(), "timeLimitMs"),
                 (body.memory_limit_bytes.is_some(), "memoryLimitBytes"),
+                (
+                    body.language_factors.iter().flatten().next().is_some(),
+                    "languageFactors",
+                ),
                 (body.fork_server == Some(true), "forkServer"),
             ]);
             let warning = |it| format!("{it}: has no effect, because this problem runs no program");
@@ -110,6 +116,7 @@ impl RequestedSettings {
     fn of_comparison(&self, old: Option<&ProblemPackage>, new: &ProblemPackage) -> Vec<String> {
         let wanted = self.settings.comparison;
         let tolerance = self.settings.tolerance;
+        let ignore_case = self.settings.ignore_case;
         let is_in_force = |flags: &Flags| {
             let own = flags.absolute.as_ref().or(flags.relative.as_ref());
             let is_wanted = |it| {
@@ -119,6 +126,7 @@ impl RequestedSettings {
                     && (own.is_some() || it != Comparison::Tolerance)
             };
             wanted.is_none_or(is_wanted)
+                && ignore_case.is_none_or(|ignores| flags.case_sensitive != ignores)
                 && tolerance
                     .flatten()
                     .is_none_or(|it| own.map(Tolerance::value) == Some(it))
@@ -129,6 +137,12 @@ impl RequestedSettings {
                 .iter()
                 .any(|it| it.flags.compares_numbers())
         };
+        let ignores_case = |package: &ProblemPackage| {
+            matches!(package.validation, OutputValidation::Default(_))
+                && package.testcases.iter().any(|testcase| {
+                    !testcase.flags.case_sensitive && testcase.flags.preset.is_none()
+                })
+        };
         let replaced = old.filter(|_| wanted.is_some());
         let mut judged = new
             .testcases
@@ -136,8 +150,10 @@ impl RequestedSettings {
             .filter(|it| it.static_validation.is_none());
         applying([
             (
-                judged.any(|it| !is_in_force(&it.flags)),
-                "comparison, tolerance: have no effect where a testcase or group has its own flags",
+                matches!(new.validation, OutputValidation::Default(_))
+                    && judged.any(|it| !is_in_force(&it.flags)),
+                "comparison, tolerance, ignoreCase: have no effect where a testcase or group has \
+                 its own flags",
             ),
             (
                 new.function.is_some()
@@ -158,6 +174,10 @@ impl RequestedSettings {
             (
                 tolerance.is_none() && replaced.is_some_and(has_tolerance) && !has_tolerance(new),
                 "comparison: removes the tolerance",
+            ),
+            (
+                ignore_case.is_none() && replaced.is_some_and(ignores_case) && !ignores_case(new),
+                "comparison: letter case matters now",
             ),
             (
                 tolerance.is_none() && wanted == Some(Comparison::Tokens) && has_tolerance(new),

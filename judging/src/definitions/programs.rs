@@ -7,7 +7,7 @@ use super::comparison::flags;
 use super::editor::Editor;
 use super::error::{DefinitionError, invalid};
 use crate::checkers::Protocol;
-use crate::packages::{self, OutputValidation, ProblemPackage};
+use crate::packages::{self, FUNCTION_SPEC_FILE, OutputValidation, ProblemPackage};
 
 pub(super) const MAX_SOLUTIONS: usize = 64;
 /// The maximum size of a checker's source, which may include testlib.
@@ -21,29 +21,42 @@ impl Editor<'_> {
         body: &ProblemBody,
         stored: Option<&ProblemPackage>,
     ) -> Result<(), DefinitionError> {
-        let compares = body.comparison.is_some() || body.tolerance.flatten().is_some();
+        let ignores_case = body.ignore_case == Some(true);
+        if ignores_case && self.path(FUNCTION_SPEC_FILE).exists() {
+            let reason =
+                "does not apply, because a function problem compares values; use a checker";
+            return Err(invalid("ignoreCase", reason));
+        }
+        let has_tolerance = body.tolerance.flatten().is_some();
+        let compares = body.comparison.is_some() || has_tolerance || ignores_case;
+        let has_validator =
+            stored.is_some_and(|it| matches!(it.validation, OutputValidation::Custom { .. }));
         let field = match &body.checker {
             Some(_) if compares => {
                 return Err(invalid(
                     "checker",
-                    "cannot be combined with comparison or tolerance",
+                    "cannot be combined with comparison, tolerance or ignoreCase",
                 ));
             }
             Some(_) => "checker",
-            None if compares => "comparison",
+            None if body.comparison.is_some() || has_tolerance => "comparison",
+            None if ignores_case || body.ignore_case.is_some() && !has_validator => "ignoreCase",
             None => return Ok(()),
         };
-        let has_validator =
-            stored.is_some_and(|it| matches!(it.validation, OutputValidation::Custom { .. }));
-        if compares
+        if body.checker.is_none()
             && self.is_legacy
             && !has_validator
             && !packages::has_problem_config_file(&self.path(""))
         {
             // Such a folder gets the same rules as with the options of `gavel verify`.
+            let default = match has_tolerance {
+                true => Comparison::Tolerance,
+                false => Comparison::Tokens,
+            };
             let body = ProblemBody {
-                comparison: body.comparison.or(Some(Comparison::Tolerance)),
+                comparison: body.comparison.or(Some(default)),
                 tolerance: body.tolerance,
+                ignore_case: body.ignore_case,
                 ..ProblemBody::default()
             };
             let flags = flags(&body, None, false)?.join(" ");

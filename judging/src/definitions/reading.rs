@@ -6,11 +6,11 @@ use std::path::Path;
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use super::body::{Comparison, Group, GroupScoring, Solution};
+use super::body::{Comparison, Group, GroupScoring, LanguageFactors, Solution};
 use super::group_names::group_name;
 use super::rewriting::{self, CheckerSource};
-use super::statements;
 use super::testcases::group_of;
+use super::{language_factors, statements};
 use crate::functions::Signature;
 use crate::packages::{
     OutputValidation, ProblemPackage, ScoreAggregation, Scoring, Testcase, TimeLimit,
@@ -31,6 +31,9 @@ pub struct Definition {
     time_limit_ms: Option<u64>,
     memory_limit_bytes: u64,
     output_limit_bytes: u64,
+    /// The factors of the time and memory limits, by the ids of languages.
+    #[schema(required = false)]
+    language_factors: BTreeMap<String, LanguageFactors>,
     /// The main statement. Null unless it is in Markdown.
     statement: Option<String>,
     /// Its language: `en`, unless the problem has statements only in other languages.
@@ -48,6 +51,9 @@ pub struct Definition {
     /// The comparison of the first testcase. Null if the problem has a checker.
     comparison: Option<Comparison>,
     tolerance: Option<f64>,
+    /// Whether that comparison ignores letter case. Null without one, and in a function problem.
+    #[schema(required = false)]
+    ignore_case: Option<bool>,
     /// The files of the checker.
     checker_files: Vec<String>,
     /// The checker, if it is one source file without settings of its own.
@@ -145,6 +151,7 @@ impl Definition {
             time_limit_ms: time_limit_ms(package),
             memory_limit_bytes: package.limits.memory_bytes,
             output_limit_bytes: package.limits.output_bytes,
+            language_factors: language_factors::of(package),
             statement: texts.remove(language).flatten(),
             statement_language: language.to_owned(),
             translations: texts,
@@ -157,6 +164,9 @@ impl Definition {
                     .or(it.relative.as_ref())
                     .map(Tolerance::value)
             }),
+            ignore_case: flags
+                .filter(|flags| flags.preset.is_none() && package.function.is_none())
+                .map(|flags| !flags.case_sensitive),
             checker_files: files.map(|it| it.name.clone()).collect(),
             checker_source: rewriting::checker(package, validators),
             function: package.function.clone(),

@@ -59,6 +59,9 @@ impl Editor<'_> {
         if let Some(languages) = &body.languages {
             self.set_languages(languages)?;
         }
+        if let Some(factors) = &body.language_factors {
+            self.set_language_factors(factors, body.time_limit_ms.is_some(), stored)?;
+        }
         if let Some(paths) = &body.waive {
             self.set_waiver(paths)?;
         }

@@ -14,7 +14,6 @@ use super::package::ProblemPackage;
 use super::time_limits::TimeLimit;
 
 const MIB: f64 = 1_048_576.0;
-const MAX_FACTOR: f64 = 100.0;
 const NEEDS_LIMIT: &str = "requires limits.time_limit in problem.yaml";
 
 /// The limits of one testcase that replace those of the problem.
@@ -73,6 +72,9 @@ impl TestcaseLimits {
 }
 
 impl LimitFactors {
+    /// The largest factor.
+    pub const MAX: f64 = 100.0;
+
     /// Reads `language_factors` from `problem.yaml`.
     pub(super) fn read(
         fields: &Fields<'_>,
@@ -91,8 +93,8 @@ impl LimitFactors {
             let Some(entry) = languages.entry(&language)? else {
                 continue;
             };
-            let time = entry.positive("time", MAX_FACTOR)?;
-            let memory = entry.positive("memory", MAX_FACTOR)?;
+            let time = entry.positive("time", Self::MAX)?;
+            let memory = entry.positive("memory", Self::MAX)?;
             entry.refuse_unknown()?;
             all.insert(language, Self { time, memory });
         }

@@ -274,3 +274,25 @@ fn directory_without_a_record_is_only_recorded() {
     restart(&mut server);
     assert_eq!(answers(server.url())[1], "secret 41");
 }
+
+#[test]
+fn json_problem_ignores_case_and_scales_its_limits_also_after_an_edit() {
+    let server = start();
+    let send = |line: &str, body| {
+        let response = Caller::default().send(server.url(), line, &body);
+        assert!(response.status < 300, "{response:?}");
+    };
+    let judged = || {
+        let submission = json!({"problem": "p", "language": "bash", "source": "echo Yes"});
+        crate::submissions::answers::judged(&server, &submission)
+    };
+    let problem = json!({"id": "p", "timeLimitMs": 2000, "ignoreCase": true,
+        "languageFactors": {"bash": {"time": 3}}, "testcases": [{"input": "", "output": "YES"}]});
+    send("POST /api/v1/problems", problem);
+    send("PATCH /api/v1/problems/p", json!({"comparison": "lines"}));
+    let view = judged();
+    assert_eq!(view["verdict"], "AC");
+    assert_eq!(view["timeLimitMs"], 6000.0, "{view}");
+    send("PATCH /api/v1/problems/p", json!({"ignoreCase": false}));
+    assert_eq!(judged()["verdict"], "WA");
+}

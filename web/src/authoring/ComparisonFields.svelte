@@ -4,7 +4,7 @@
   import Input from "../parts/Input.svelte";
   import type { Schemas } from "../server/api";
   import LanguageField from "./LanguageField.svelte";
-  import { allowsTolerance, LABELS, type Settings } from "./settings";
+  import { allowsIgnoringCase, allowsTolerance, LABELS, type Settings } from "./settings";
   import TextField from "./TextField.svelte";
 
   interface Props {
@@ -88,6 +88,9 @@
     ? "The values must be equal, but doubles may have a small error."
     : DESCRIPTIONS[settings.comparison]}
 </small>
+{#if !isArchive && allowsIgnoringCase(settings)}
+  <label class="check"><input type="checkbox" bind:checked={settings.ignoreCase} /> {LABELS.ignoreCase}</label>
+{/if}
 {#if settings.comparison === "checker"}
   {#if checkerFiles.length}
     <p>The current checker is <code>{checkerFiles.join(", ")}</code>. Leave the source empty to keep it.</p>

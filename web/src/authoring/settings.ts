@@ -36,6 +36,7 @@ export interface Settings {
   pdf: StatementFile | undefined;
   comparison: Schemas["Comparison"] | "checker" | "";
   tolerance: number | null;
+  ignoreCase: boolean;
   /** An empty source keeps the current checker. */
   checker: Schemas["Checker"];
   signature: Schemas["FunctionSignature"] | undefined;
@@ -60,6 +61,7 @@ export const LABELS: Record<keyof Settings, string> = {
   pdf: "Statement (PDF)",
   comparison: "Comparison",
   tolerance: "Tolerance",
+  ignoreCase: "Ignore letter case",
   checker: "Checker",
   signature: "Signature",
   groups: "Subtasks",
@@ -98,6 +100,7 @@ export function settingsOf(definition?: Schemas["Definition"]): Settings {
     pdf: definition?.hasStatementPdf ? { name: `problem.${definition.statementLanguage}.pdf` } : undefined,
     comparison: definition?.checkerFiles.length ? "checker" : (definition?.comparison ?? ""),
     tolerance: definition?.tolerance ?? null,
+    ignoreCase: definition?.ignoreCase ?? false,
     checker: { language: "", source: "", convention: null, ...definition?.checkerSource },
     signature: definition?.function
       ? { ignoreOrder: null, longAsNumber: false, ...structuredClone(definition.function) }
@@ -110,6 +113,9 @@ export function settingsOf(definition?: Schemas["Definition"]): Settings {
 }
 
 export const allowsTolerance = ({ comparison }: Settings) => comparison === "tolerance" || comparison === "lines";
+
+export const allowsIgnoringCase = ({ comparison, signature }: Settings) =>
+  !signature && ["tokens", "lines", "tolerance"].includes(comparison);
 
 /** Returns a request body with only the fields that differ from `saved`. */
 export function changedFields(settings: Settings, saved = settingsOf()): ChangedFields {
@@ -146,6 +152,8 @@ export function changedFields(settings: Settings, saved = settingsOf()): Changed
     // Null removes the saved tolerance.
     if (tolerance !== null || saved.tolerance !== null) Object.assign(body, { tolerance });
   }
+  if (allowsIgnoringCase(settings) && (changed("ignoreCase") !== undefined || (body.comparison && settings.ignoreCase)))
+    body.ignoreCase = settings.ignoreCase;
   return body;
 }
 

@@ -107,6 +107,8 @@ impl From<UploadQuery> for ProblemBody {
             memory_limit_bytes: query.memory_limit_bytes,
             comparison: query.comparison,
             tolerance: query.tolerance.map(Some),
+            // The package format ignores letter case by default, and the comparisons do not.
+            ignore_case: query.comparison.map(|_| false),
             input_file: query.input_file,
             output_file: query.output_file,
             fork_server: query.fork_server,

@@ -23,6 +23,13 @@ fn change() -> impl Strategy<Value = (&'static str, Value)> {
         (0.0..1.0_f64).prop_map(|error| ("tolerance", json!(error))),
         select(vec!["lines", "tolerance"]).prop_map(|it| ("comparison", json!(it))),
         any::<bool>().prop_map(|it| ("forkServer", json!(it))),
+        any::<bool>().prop_map(|it| ("ignoreCase", json!(it))),
+        select(vec![
+            json!({}),
+            json!({"python3": {"time": 2.5}}),
+            json!({"python3": {"time": 1.0, "memory": 2.0}})
+        ])
+        .prop_map(|it| ("languageFactors", it)),
         select(vec![json!([]), json!(["python3"])]).prop_map(|it| ("languages", it)),
         (1..999_u32).prop_map(move |points| ("groups", groups(points))),
     ]
@@ -52,7 +59,12 @@ proptest! {
 #[test]
 fn editing_testcases_solutions_or_groups_keeps_the_other_settings() {
     let dir = tempfile::tempdir().unwrap();
-    let package = create(&dir.path().join("sum"), grouped()).unwrap();
+    let mut body = grouped();
+    body["ignoreCase"] = json!(true);
+    body["languageFactors"] = json!({"python3": {"time": 3}});
+    let package = create(&dir.path().join("sum"), body).unwrap();
+    assert!(package.testcases.iter().all(|it| !it.flags.case_sensitive));
+    assert_eq!(package.factors_for("python3", &[]).time, Some(3.0));
     let groups = json!([{"name": "small", "points": 30}, {"name": "large", "points": 70}]);
     for body in [
         json!({"testcases": grouped()["testcases"]}),
@@ -103,12 +115,42 @@ fn stored_flags_are_kept_or_their_loss_is_reported() {
         (
             LOOSE,
             json!({"comparison": "tokens"}),
-            "case_sensitive [comparison: removes",
+            " [comparison: removes",
         ),
         (
             LOOSE,
             json!({"comparison": "lines", "tolerance": null}),
+            "line_sensitive []",
+        ),
+        (
+            "case_sensitive",
+            json!({"comparison": "lines"}),
             "case_sensitive line_sensitive []",
+        ),
+        (
+            "case_sensitive line_sensitive",
+            json!({"ignoreCase": true}),
+            "line_sensitive []",
+        ),
+        (
+            LOOSE,
+            json!({"ignoreCase": false}),
+            "case_sensitive float_tolerance 1e0 []",
+        ),
+        (
+            "line_sensitive",
+            json!({"comparison": "exact"}),
+            "case_sensitive space_change_sensitive [comparison: letter case matters now]",
+        ),
+        (
+            "comparison testlib-ncmp",
+            json!({"ignoreCase": true}),
+            "ignoreCase: does not apply",
+        ),
+        (
+            "comparison testlib-ncmp",
+            json!({"comparison": "tokens"}),
+            "case_sensitive []",
         ),
         (
             LOOSE,
@@ -122,6 +164,51 @@ fn stored_flags_are_kept_or_their_loss_is_reported() {
         "0001",
         LOOSE,
         tolerance(),
-        "float_tolerance 1 [comparison, tolerance: have no effect",
+        "float_tolerance 1 [comparison, tolerance, ignoreCase: have no effect",
     );
+}
+
+#[test]
+fn case_and_factors_that_could_have_no_effect_are_refused() {
+    let dir = tempfile::tempdir().unwrap();
+    let compared = create(&dir.path().join("sum"), grouped()).unwrap();
+    let checker = json!({"language": "python3", "source": ""});
+    let checked = edit(
+        &compared,
+        &fields(json!({"checker": checker, "ignoreCase": false})),
+    )
+    .unwrap();
+    let unchanged = edit(&checked, &fields(json!({"ignoreCase": false}))).unwrap();
+    assert_eq!(unchanged.hash, checked.hash);
+    let factors = |all: Value| json!({"languageFactors": all});
+    for (package, body, expected) in [
+        (
+            &checked,
+            json!({"ignoreCase": true}),
+            "ignoreCase: does not apply",
+        ),
+        (
+            &compared,
+            json!({"ignoreCase": true, "checker": checker}),
+            "checker: cannot be combined",
+        ),
+        (
+            &compared,
+            factors(json!({"snake": {"time": 2}})),
+            "languageFactors.snake: this server",
+        ),
+        (
+            &compared,
+            factors(json!({"python3": {"time": 0}})),
+            "languageFactors.python3: a factor",
+        ),
+        (
+            &compared,
+            factors(json!({"python3": {"memory": 101}})),
+            "languageFactors.python3: a factor",
+        ),
+    ] {
+        let refusal = edit(package, &fields(body)).unwrap_err();
+        assert!(refusal.starts_with(expected), "{refusal}");
+    }
 }
