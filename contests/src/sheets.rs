@@ -12,7 +12,7 @@ use std::borrow::Cow;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use judging::text;
+use judging::text::TextEncoding;
 
 /// The largest file.
 pub const MAX_BYTES: usize = 4 << 20;
@@ -80,9 +80,17 @@ pub enum SheetError {
     /// It is a damaged workbook or another binary file.
     #[error("it is not text or a readable workbook; save it as \"CSV UTF-8\" or as xlsx")]
     NotText,
-    /// It is in another encoding, such as a code page.
-    #[error("it is not UTF-8 in line {}: save it as \"CSV UTF-8\" or as xlsx", .0.line)]
-    Encoding(text::InvalidEncoding),
+    /// It is not in the encoding that is expected.
+    #[error(
+        "it is not {expected} in line {line}: save it as \"CSV UTF-8\" or as xlsx, or name its \
+         encoding with --encoding (encoding=NAME)"
+    )]
+    Encoding {
+        /// The encoding that was named, or UTF-8.
+        expected: TextEncoding,
+        /// The line of the first letter that is lost.
+        line: usize,
+    },
     /// No row near the top has a known column name.
     #[error("it has no header")]
     NoHeader,
@@ -107,19 +115,20 @@ impl Sheet {
     /// # Errors
     /// [`SheetError`].
     pub fn read(bytes: &[u8], weight: impl Fn(&str) -> u32) -> Result<Self, SheetError> {
-        Self::read_with(bytes, HeaderRule::Known, weight)
+        Self::read_with(bytes, TextEncoding::default(), HeaderRule::Known, weight)
     }
 
-    /// Like [`Sheet::read`], with another rule for the header.
+    /// Like [`Sheet::read`], with the encoding of a text file and another rule for the header.
     ///
     /// # Errors
     /// [`SheetError`].
     pub fn read_with(
         bytes: &[u8],
+        encoding: TextEncoding,
         rule: HeaderRule,
         weight: impl Fn(&str) -> u32,
     ) -> Result<Self, SheetError> {
-        Self::read_within(bytes, rule, weight, MAX_BYTES, MAX_ROWS)
+        Self::read_within(bytes, encoding, rule, weight, MAX_BYTES, MAX_ROWS)
     }
 
     /// Like [`Sheet::read`], with higher limits unless the file is a workbook.
@@ -128,6 +137,7 @@ impl Sheet {
     /// [`SheetError`].
     pub fn read_with_higher_limits(
         bytes: &[u8],
+        encoding: TextEncoding,
         weight: impl Fn(&str) -> u32,
     ) -> Result<Self, SheetError> {
         if bytes.starts_with(WORKBOOK_START) {
@@ -135,6 +145,7 @@ impl Sheet {
         }
         Self::read_within(
             bytes,
+            encoding,
             HeaderRule::Known,
             weight,
             MAX_LIST_BYTES,
@@ -144,6 +155,7 @@ impl Sheet {
 
     fn read_within(
         bytes: &[u8],
+        encoding: TextEncoding,
         rule: HeaderRule,
         weight: impl Fn(&str) -> u32,
         max_bytes: usize,
@@ -159,7 +171,7 @@ impl Sheet {
             return Self::below(header, all.into_iter().map(Ok), warning, max_rows)?
                 .checked(rule, weight);
         }
-        let text = decode(bytes)?;
+        let text = decode(bytes, encoding)?;
         let text = text.replace("\r\n", "\n").replace('\r', "\n");
         let (text, separators) = declared_separator(&text);
         let candidates = separators.into_iter().filter_map(|separator| {
@@ -364,13 +376,16 @@ fn rating(row: &Row, weight: impl Fn(&str) -> u32) -> u32 {
     headings.iter().map(|it| weight(it)).sum()
 }
 
-fn decode(bytes: &[u8]) -> Result<String, SheetError> {
-    let (text, error) = text::decode_lossy(bytes);
+fn decode(bytes: &[u8], encoding: TextEncoding) -> Result<String, SheetError> {
+    let (text, error) = encoding.decode_lossy(bytes);
     if text.contains('\0') {
         return Err(SheetError::NotText);
     }
     if let Some(error) = error {
-        return Err(SheetError::Encoding(error));
+        return Err(SheetError::Encoding {
+            expected: encoding,
+            line: error.line,
+        });
     }
     // DOS ends a file with Ctrl-Z, and joined files have several byte-order marks.
     Ok(text.replace(['\u{1a}', '\u{feff}'], ""))

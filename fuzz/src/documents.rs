@@ -100,7 +100,7 @@ pub fn spreadsheet(data: &[u8]) {
         true => workbook_with(name, content).expect("an archive can be written to memory"),
         false => content.to_vec(),
     };
-    let _ = AccountList::of_sheet(&bytes);
+    let _ = AccountList::of_sheet(&bytes, Default::default());
     let mut known = ExistingRoster::default();
     // The second import matches the rows with the teams of the first.
     for _ in 0..2 {

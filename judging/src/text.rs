@@ -1,10 +1,11 @@
 //! Turns bytes into text. A byte-order mark selects UTF-8 or UTF-16, which Windows calls "Unicode".
 //! Bytes without one are UTF-8.
 //!
-//! **Invariant**: No code page is guessed.
+//! **Invariant**: No code page is guessed, but a user may name one.
 
 use std::borrow::Cow;
 use std::path::Path;
+use std::str::FromStr;
 use std::{fmt, fs, io};
 
 use encoding_rs::{Encoding, UTF_8};
@@ -23,6 +24,50 @@ impl fmt::Display for InvalidEncoding {
 }
 
 impl std::error::Error for InvalidEncoding {}
+
+/// The encoding of a file without a byte-order mark. The default is UTF-8.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct TextEncoding(&'static Encoding);
+
+impl Default for TextEncoding {
+    fn default() -> Self {
+        Self(UTF_8)
+    }
+}
+
+/// Takes the labels of the WHATWG Encoding Standard.
+impl FromStr for TextEncoding {
+    type Err = String;
+
+    fn from_str(label: &str) -> Result<Self, String> {
+        let known = Encoding::for_label_no_replacement(label.as_bytes());
+        known.map(Self).ok_or_else(|| {
+            "unknown encoding; use a name that browsers know, such as windows-1252, windows-1251, \
+             gbk or shift_jis"
+                .to_owned()
+        })
+    }
+}
+
+impl fmt::Display for TextEncoding {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.0.name())
+    }
+}
+
+impl TextEncoding {
+    /// Like [`decode_lossy`], for this encoding.
+    #[must_use]
+    pub fn decode_lossy(self, bytes: &[u8]) -> (String, Option<InvalidEncoding>) {
+        let (text, _, has_errors) = self.0.decode(bytes);
+        let error = has_errors.then(|| {
+            let before = text.split(char::REPLACEMENT_CHARACTER).next();
+            let line = 1 + before.unwrap_or_default().matches('\n').count();
+            InvalidEncoding { line }
+        });
+        (text.into_owned(), error)
+    }
+}
 
 /// Reads a text file. A byte-order mark, if present, selects the encoding.
 ///
@@ -81,13 +126,7 @@ pub fn decode(bytes: &[u8]) -> Result<String, InvalidEncoding> {
 /// This is for what cannot be refused: stored files, sources, and the start of a longer file.
 #[must_use]
 pub fn decode_lossy(bytes: &[u8]) -> (String, Option<InvalidEncoding>) {
-    let (text, _, has_errors) = UTF_8.decode(bytes);
-    let error = has_errors.then(|| {
-        let before = text.split(char::REPLACEMENT_CHARACTER).next();
-        let line = 1 + before.unwrap_or_default().matches('\n').count();
-        InvalidEncoding { line }
-    });
-    (text.into_owned(), error)
+    TextEncoding::default().decode_lossy(bytes)
 }
 
 /// Checks a statement or settings for NUL bytes. UTF-16 without a byte-order mark has them, and can

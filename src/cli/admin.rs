@@ -146,6 +146,9 @@ enum User {
         /// CSV with a header row, or YAML: name, and optionally tenant, role, team, judge_of,
         /// password
         file: PathBuf,
+        /// The encoding of a CSV file, such as windows-1252 [default: UTF-8]
+        #[arg(long, value_name = "NAME")]
+        encoding: Option<judging::text::TextEncoding>,
         /// The tenant for accounts that do not specify one [default: operator]
         #[arg(long)]
         tenant: Option<String>,
@@ -295,7 +298,11 @@ impl User {
     fn run(self, place: &ServerOptions) -> anyhow::Result<ExitCode> {
         let request = match self {
             Self::List => AdminRequest::Users,
-            Self::Import { file, tenant } => return lists::import(place, &file, tenant.as_deref()),
+            Self::Import {
+                file,
+                encoding,
+                tenant,
+            } => return lists::import(place, &file, encoding, tenant.as_deref()),
             Self::Set { login, rights } => AdminRequest::SetUser(login, rights),
             Self::Disable { login } => AdminRequest::SetDisabled(login, true),
             Self::Enable { login } => AdminRequest::SetDisabled(login, false),

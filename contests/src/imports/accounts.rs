@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use judging::text::TextEncoding;
 use judging::yaml;
 use serde_json::Value;
 
@@ -76,8 +77,8 @@ impl AccountList {
     ///
     /// # Errors
     /// [`AccountListError`].
-    pub fn of_sheet(bytes: &[u8]) -> Result<Self, AccountListError> {
-        let sheet = read_sheet(bytes).map_err(|error| match error {
+    pub fn of_sheet(bytes: &[u8], encoding: TextEncoding) -> Result<Self, AccountListError> {
+        let sheet = read_sheet(bytes, encoding).map_err(|error| match error {
             SheetError::NoHeader => AccountListError::NoLoginColumn,
             other => AccountListError::Sheet(other),
         })?;
@@ -160,13 +161,13 @@ pub(super) fn role_name(text: &str) -> String {
 
 /// Looks for a header with standard headings first, because an alias such as `user` is also a usual
 /// value in the rows.
-fn read_sheet(bytes: &[u8]) -> Result<Sheet, SheetError> {
+fn read_sheet(bytes: &[u8], encoding: TextEncoding) -> Result<Sheet, SheetError> {
     let is_standard = |name: &str| is_among(name, &STANDARD);
     let is_known = |name: &str| is_standard(name) || is_among(name, &[LOGIN, PASSWORD]);
     let is_login = |name: &String| is_among(name, &[STANDARD_LOGIN]);
-    match Sheet::read_with_higher_limits(bytes, |name| is_standard(name).into()) {
+    match Sheet::read_with_higher_limits(bytes, encoding, |name| is_standard(name).into()) {
         Ok(sheet) if sheet.headings.iter().any(is_login) => Ok(sheet),
-        _ => Sheet::read_with_higher_limits(bytes, |name| is_known(name).into()),
+        _ => Sheet::read_with_higher_limits(bytes, encoding, |name| is_known(name).into()),
     }
 }
 
@@ -218,7 +219,7 @@ mod tests {
     fn read(text: &str) -> Result<AccountList, AccountListError> {
         match text.starts_with('-') {
             true => AccountList::of_yaml(text),
-            false => AccountList::of_sheet(text.as_bytes()),
+            false => AccountList::of_sheet(text.as_bytes(), TextEncoding::default()),
         }
     }
 

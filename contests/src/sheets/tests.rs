@@ -44,7 +44,8 @@ fn a_table_in_a_code_page_is_refused_with_its_line() {
     let refused = read(b"Team;Room\r\nOwls;1\r\n\xc2\xfb\xe4\xf0\xfb;2\r\n").unwrap_err();
     assert_eq!(
         refused.to_string(),
-        "it is not UTF-8 in line 3: save it as \"CSV UTF-8\" or as xlsx"
+        "it is not UTF-8 in line 3: save it as \"CSV UTF-8\" or as xlsx, or name its encoding with \
+         --encoding (encoding=NAME)"
     );
 }
 
@@ -99,4 +100,26 @@ proptest! {
         let _ = read(start.as_bytes());
         let _ = read(&[start.as_bytes(), &rest].concat());
     }
+}
+
+#[test]
+fn named_encoding_is_used_unless_the_file_has_a_byte_order_mark() {
+    let first_cell = |label: &str, bytes: &[u8]| {
+        let weight = |heading: &str| (heading == "team").into();
+        match Sheet::read_with(bytes, label.parse().unwrap(), HeaderRule::Known, weight) {
+            Ok(sheet) => sheet.rows[0].cells[0].clone(),
+            Err(error) => error.to_string(),
+        }
+    };
+    assert_eq!(first_cell("cp1252", b"Team\r\nM\xfcller \x80"), "Müller €");
+    assert_eq!(first_cell("Windows-1251", b"Team\n\xdf\xed"), "Ян");
+    // The second byte is the separator `|` in ASCII.
+    assert_eq!(first_cell("shift_jis", b"Team|Room\n\x83\x7c|1"), "ポ");
+    assert_eq!(first_cell("cp1252", "\u{feff}Team\nü".as_bytes()), "ü");
+    let refusal = first_cell("shift_jis", b"Team\n\xff");
+    assert!(
+        refusal.starts_with("it is not Shift_JIS in line 2"),
+        "{refusal}"
+    );
+    assert!("ansi".parse::<TextEncoding>().is_err());
 }

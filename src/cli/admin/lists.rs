@@ -17,6 +17,7 @@ use gavel_service::access::Secret;
 use gavel_service::access::accounts::NewUser;
 use gavel_service::access::admin_requests::AdminRequest;
 use gavel_service::access::bulk_accounts::MAX_NEW_USERS;
+use judging::text::TextEncoding;
 use serde_json::Value;
 
 use super::client::{AdminClient, ServerOptions};
@@ -33,9 +34,11 @@ const MAX_BATCH_BYTES: usize = 512 << 10;
 pub(super) fn import(
     place: &ServerOptions,
     file: &Path,
+    encoding: Option<TextEncoding>,
     tenant: Option<&str>,
 ) -> anyhow::Result<ExitCode> {
-    let list = read(file).with_context(|| format!("failed to read {}", file.display()))?;
+    let list =
+        read(file, encoding).with_context(|| format!("failed to read {}", file.display()))?;
     for warning in &list.warnings {
         anstream::eprintln!("warning: {warning}");
     }
@@ -171,12 +174,19 @@ fn warn_about_teams(client: &mut AdminClient, users: &[NewUser]) {
     }
 }
 
-fn read(file: &Path) -> anyhow::Result<AccountList> {
+fn read(file: &Path, encoding: Option<TextEncoding>) -> anyhow::Result<AccountList> {
     let extension = file.extension().unwrap_or_default().to_ascii_lowercase();
     if ["yaml", "yml", "json"].iter().any(|it| extension == *it) {
+        anyhow::ensure!(
+            encoding.is_none(),
+            "YAML and JSON must be UTF-8, so omit --encoding"
+        );
         Ok(AccountList::of_yaml(&judging::text::read(file)?)?)
     } else {
-        Ok(AccountList::of_sheet(&std::fs::read(file)?)?)
+        Ok(AccountList::of_sheet(
+            &std::fs::read(file)?,
+            encoding.unwrap_or_default(),
+        )?)
     }
 }
 

@@ -71,6 +71,9 @@ pub(crate) struct TeamsArgs {
     /// The number of the row with the headings, or 0 if there is none
     #[arg(long, value_name = "ROW")]
     header_row: Option<usize>,
+    /// The encoding of a text file, such as windows-1252 [default: UTF-8]
+    #[arg(long, value_name = "NAME")]
+    encoding: Option<String>,
     #[command(flatten)]
     options: Options,
 }
@@ -127,7 +130,11 @@ impl TeamsArgs {
         anyhow::ensure!(!self.file.is_dir(), "{}: it is a directory", failed());
         let file = File::open(&self.file).with_context(failed)?;
         let header_row = self.header_row.map(|it| it.to_string());
-        let layout = query([("columns", self.columns), ("headerRow", header_row)]);
+        let layout = query([
+            ("columns", self.columns),
+            ("headerRow", header_row),
+            ("encoding", self.encoding),
+        ]);
         let connection = &self.target.connection;
         if self.options.dry_run && !connection.json && self.file.is_file() {
             let path = self.target.path(&format!("/import-columns?{layout}"));

@@ -417,3 +417,25 @@ fn a_contest_is_run_from_the_command_line() {
     run("delete ID");
     assert!(run("list").contains(&copy) && !run("list").contains(&id));
 }
+
+#[test]
+fn sheet_in_a_code_page_is_read_once_its_encoding_is_named() {
+    let organiser = Organiser::new();
+    let contest = json!({"name": "C", "startTime": "2090-01-01T10:00:00Z", "duration": "1h"});
+    let contest = organiser.send("POST contests", &contest);
+    let id = contest["id"].as_str().unwrap();
+    let sheet = b"Team;Fee\r\nM\xfcller;5 \x80\r\n";
+    let columns = format!("contests/{id}/import-columns");
+    for (query, expected) in [("", "--encoding"), ("?encoding=ansi", "unknown encoding")] {
+        let refused = organiser.upload(&format!("{columns}{query}"), sheet);
+        refused.refused(400, "invalid_request");
+        assert!(refused.text.contains(expected), "{refused:?}");
+    }
+    let preview = organiser.import(&format!("{columns}?encoding=cp1252"), sheet);
+    assert_eq!(preview["columns"][1]["examples"], json!(["5 €"]));
+    organiser.site.file("class.csv", sheet);
+    let line = format!("import-teams {id} class.csv --no-accounts --encoding windows-1252");
+    organiser.command(&line, 0);
+    let teams = organiser.get(&format!("contests/{id}"))["teams"].take();
+    assert_eq!(column(&teams, "name"), json!(["Müller"]));
+}

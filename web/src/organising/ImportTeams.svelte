@@ -1,5 +1,6 @@
 <script lang="ts">
   import type { TabProps } from "../contest/tabs";
+  import Choice from "../parts/Choice.svelte";
   import Table from "../parts/Table.svelte";
   import { api, unwrap, type Schemas } from "../server/api";
   import Import, { type ImportOptions } from "./Import.svelte";
@@ -26,6 +27,31 @@
     label: "Label",
     extraTime: "Extra time",
   };
+  const ENCODINGS = Object.entries({
+    "utf-8": "Unicode (UTF-8)",
+    "windows-1252": "Western European (Windows-1252)",
+    "iso-8859-15": "Western European (ISO-8859-15)",
+    macintosh: "Western European (Mac)",
+    "windows-1250": "Central European (Windows-1250)",
+    "iso-8859-2": "Central European (ISO-8859-2)",
+    "windows-1257": "Baltic (Windows-1257)",
+    "windows-1251": "Cyrillic (Windows-1251)",
+    "koi8-r": "Cyrillic (KOI8-R)",
+    "windows-1253": "Greek (Windows-1253)",
+    "windows-1254": "Turkish (Windows-1254)",
+    "windows-1255": "Hebrew (Windows-1255)",
+    "windows-1256": "Arabic (Windows-1256)",
+    "windows-874": "Thai (Windows-874)",
+    "windows-1258": "Vietnamese (Windows-1258)",
+    gb18030: "Simplified Chinese (GBK, GB18030)",
+    big5: "Traditional Chinese (Big5)",
+    shift_jis: "Japanese (Shift JIS)",
+    "euc-jp": "Japanese (EUC-JP)",
+    "euc-kr": "Korean (EUC-KR)",
+  });
+  let encoding = $state("utf-8");
+  /** Whether the previewed file has an encoding. A workbook has none. */
+  let isText = $state(false);
   let sheet = $state<Schemas["SheetPreview"]>();
   /** The row that the organiser has entered. */
   let headerRow = $state<number>();
@@ -34,7 +60,8 @@
   async function send(file: File, options: ImportOptions) {
     const path = { id: context.id };
     const columns = isAssigned ? sheet?.columns.map((one) => one.field).join() : undefined;
-    const query = { columns, headerRow };
+    const query = { columns, headerRow, encoding };
+    isText = !/\.xlsx$/i.test(file.name);
     if (options.dryRun)
       sheet = await unwrap(
         api.POST("/api/v1/contests/{id}/import-columns", { params: { path, query }, ...asBody(file) }),
@@ -48,7 +75,8 @@
 
   function onfile() {
     sheet = headerRow = undefined;
-    isAssigned = false;
+    isAssigned = isText = false;
+    encoding = "utf-8";
   }
 </script>
 
@@ -60,6 +88,14 @@
   <pre>Team name,University,Room
 Overflowing Otters,University of Kessel,2</pre>
   {#snippet fields()}
+    {#if isText}
+      <Choice
+        label="Encoding"
+        hint="Choose another one if the file is refused or its letters look wrong."
+        options={ENCODINGS}
+        bind:value={encoding}
+      />
+    {/if}
     {#if sheet}
       <Table name="Columns" heads={["Column", "Read as", "Examples"]}>
         {#each sheet.columns as column, at (at)}

@@ -77,6 +77,9 @@ pub(crate) struct TeamsQuery {
     columns: Option<String>,
     /// The number of the row with the headings, or 0 if there is none.
     header_row: Option<usize>,
+    /// The encoding of a text file without a byte-order mark, such as `windows-1252`. Defaults to
+    /// UTF-8.
+    encoding: Option<String>,
 }
 
 /// How a spreadsheet is read.
@@ -88,6 +91,9 @@ pub(crate) struct LayoutQuery {
     columns: Option<String>,
     /// The number of the row with the headings, or 0 if there is none.
     header_row: Option<usize>,
+    /// The encoding of a text file without a byte-order mark, such as `windows-1252`. Defaults to
+    /// UTF-8.
+    encoding: Option<String>,
 }
 
 /// The time of a past submission.
@@ -177,7 +183,11 @@ pub(crate) async fn teams(
         ..ImportOptions::default()
     };
     let body = read_file(&request, body, MAX_BYTES).await?;
-    let layout = layout(query.columns.as_deref(), query.header_row)?;
+    let layout = layout(
+        query.columns.as_deref(),
+        query.header_row,
+        query.encoding.as_deref(),
+    )?;
     let source = ImportSource::Sheet(id.into_inner(), body.bytes, layout);
     import(&system, &caller, source, options).await
 }
@@ -199,7 +209,11 @@ pub(crate) async fn columns(
     let body = read_file(&request, body, MAX_BYTES).await?;
     let sheet = (
         body.bytes,
-        layout(query.columns.as_deref(), query.header_row)?,
+        layout(
+            query.columns.as_deref(),
+            query.header_row,
+            query.encoding.as_deref(),
+        )?,
     );
     let preview = system.service().preview_sheet(&caller, &id, sheet).await?;
     Ok(HttpResponse::Ok().json(preview))
@@ -269,8 +283,13 @@ pub(crate) async fn read_file(
     bodies::read(request, body, max).await
 }
 
-fn layout(columns: Option<&str>, header_row: Option<usize>) -> Result<SheetLayout, ApiError> {
+fn layout(
+    columns: Option<&str>,
+    header_row: Option<usize>,
+    encoding: Option<&str>,
+) -> Result<SheetLayout, ApiError> {
     SheetLayout::new(columns, header_row)
+        .and_then(|layout| layout.with_encoding(encoding))
         .map_err(|reason| ApiError::new(Code::InvalidRequest, reason))
 }
 

@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
+use judging::text::TextEncoding;
 use judging::times::parse_human_duration;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -116,6 +117,7 @@ pub struct SheetLayout {
     /// The meanings of the first columns. `None` leaves one to its heading.
     columns: Vec<Option<Field>>,
     header_row: Option<usize>,
+    encoding: TextEncoding,
 }
 
 /// How a sheet is read.
@@ -170,7 +172,21 @@ impl SheetLayout {
         Ok(Self {
             columns: all,
             header_row,
+            encoding: TextEncoding::default(),
         })
+    }
+
+    /// Names the encoding of a text file, unless it is UTF-8 or has a byte-order mark.
+    ///
+    /// # Errors
+    /// Says that the name is unknown.
+    pub fn with_encoding(mut self, name: Option<&str>) -> Result<Self, String> {
+        if let Some(name) = name {
+            self.encoding = name
+                .parse()
+                .map_err(|reason| format!("encoding: {reason}"))?;
+        }
+        Ok(self)
     }
 
     /// Describes the columns of a file, even if none of its headings is known.
@@ -213,10 +229,13 @@ impl SheetLayout {
         // "Teams" is a usual title too.
         let weight = |name: &str| u32::from(is_known(name)) * if name == "teams" { 1 } else { 2 };
         let header = self.header_row.map_or(default, HeaderRule::At);
-        let sheet = Sheet::read_with(bytes, header, weight).map_err(|error| match error {
-            SheetError::NoHeader => format!("{error}; {ADVICE}"),
-            _ => error.to_string(),
-        })?;
+        let sheet =
+            Sheet::read_with(bytes, self.encoding, header, weight).map_err(
+                |error| match error {
+                    SheetError::NoHeader => format!("{error}; {ADVICE}"),
+                    _ => error.to_string(),
+                },
+            )?;
         if self.columns.len() > sheet.width() {
             let width = sheet.width();
             let assigned = self.columns.len();

@@ -350,7 +350,10 @@ fn extra_time_column_is_read_and_invalid_cells_are_reported() {
         let error = Tenant::default().load(text).unwrap_err();
         assert!(error.contains(expected), "{error}");
     }
-    let accounts = crate::imports::accounts::AccountList::of_sheet(b"Name,Password\na,#VALUE!\n");
+    let accounts = crate::imports::accounts::AccountList::of_sheet(
+        b"Name,Password\na,#VALUE!\n",
+        Default::default(),
+    );
     assert!(accounts.is_err_and(|it| it.to_string().contains("cell B2")));
 }
 
