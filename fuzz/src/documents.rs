@@ -43,7 +43,10 @@ pub fn statement(data: &[u8]) {
         write(&root, path, b"1");
     }
     write(&root, "data/secret/1.ans", SECRET.as_bytes());
-    let extension = if name == "md" { "md" } else { "tex" };
+    let extension = ["md", "html"]
+        .into_iter()
+        .find(|known| name == *known)
+        .unwrap_or("tex");
     write(
         &root,
         &format!("problem_statement/problem.en.{extension}"),

@@ -136,6 +136,14 @@ impl Directory<'_, '_> {
         attach().unwrap_or_else(|| format!("data%3A{data:.30}"))
     }
 
+    /// Attaches an SVG image from within a source, and returns its name for [`Self::picture`].
+    pub(crate) fn embed_svg(&mut self, svg: &str) -> Option<String> {
+        let make = |_: &mut Jobs<'_>, bytes: Vec<u8>| {
+            Ok(LinkedFileContent::Made(comments::of_svg(&bytes)?.into()))
+        };
+        self.link(svg.into(), ("svg", SVG), make).ok()
+    }
+
     /// Attaches an image and returns its URL. The name may be URL-encoded.
     pub(crate) fn picture(&mut self, name: &str) -> Option<String> {
         if self.linked.contains_key(name) {

@@ -78,7 +78,8 @@ fn plain_text(argument: &str) -> Option<String> {
     is_plain.then(|| text.trim_start_matches(['\r', '\n']).to_owned())
 }
 
-fn shows(sample: &Sample, input: &str, output: &str) -> bool {
+/// Whether a sample has these texts, apart from white space.
+pub(crate) fn shows(sample: &Sample, input: &str, output: &str) -> bool {
     let is_same = |shown: Option<&str>, text: &str| {
         shown
             .unwrap_or_default()

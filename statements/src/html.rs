@@ -32,7 +32,7 @@ const PREFIX: &str = "statement-";
 const MAX_BYTES: usize = 2 << 20;
 /// The sanitiser's work for a tag grows with the number of open elements, so both are limited.
 pub(crate) const MAX_TAGS: usize = 100_000;
-const MAX_DEPTH: usize = 200;
+pub(crate) const MAX_DEPTH: usize = 200;
 
 type Attributes = BTreeMap<String, String>;
 
@@ -138,7 +138,7 @@ fn picture(attributes: &mut Attributes, directory: &mut Directory<'_, '_>) -> Op
 /// Content-Security-Policy allows.
 fn restyle(element: &str, attributes: &mut Attributes) {
     let style = attributes.remove("style").unwrap_or_default();
-    let mut classes = Vec::from_iter(attributes.remove("class"));
+    let mut classes = Vec::from_iter(attributes.remove("class").filter(|all| !all.is_empty()));
     for (property, value) in style.split(';').filter_map(|it| it.split_once(':')) {
         match (property.trim(), value.trim()) {
             (side @ ("width" | "height"), length) if element == "img" => {

@@ -22,6 +22,7 @@ mod prose;
 mod rendering;
 mod samples;
 mod tex;
+mod web_page;
 mod words;
 
 pub use comments::public_source;

@@ -12,7 +12,7 @@ use crate::converters::{ConvertFn, Jobs};
 use crate::directory::{self, Directory, LinkedFile};
 use crate::downloads::Downloads;
 use crate::samples::{Sample, Samples};
-use crate::{budget, comments, formulas, html, markdown, tex};
+use crate::{budget, comments, formulas, html, markdown, tex, web_page};
 
 /// The maximum number of languages that are rendered.
 const MAX_LANGUAGES: usize = 32;
@@ -157,7 +157,7 @@ fn render<'a>(
     let pdf = pdf.and_then(|(_, path)| directory.pdf(path));
     let mut html = None::<String>;
     let mut text = None;
-    if let Some((format, path)) = file("md").or_else(|| file("tex")) {
+    if let Some((format, path)) = ["md", "tex", "html"].into_iter().find_map(file) {
         directory.path = Path::parent(path).unwrap_or(directory.root);
         let source = directory.text(path).map_err(|error| error.to_string());
         let made = source.as_ref().map_err(String::clone);
@@ -198,6 +198,10 @@ fn to_html(
         let source = constants::substitute(source.as_bytes(), &package.constants);
         directory::check_expanded(&source)?;
         markdown::to_html(&String::from_utf8_lossy(&source), language, directory)?
+    } else if format == "html" {
+        let names = package.names.values().chain([&package.name]);
+        let titles = Vec::from_iter(names.map(String::as_str));
+        web_page::to_html(source, &titles, directory)?
     } else {
         tex::to_html(source, language, &package.constants, directory)?
     };

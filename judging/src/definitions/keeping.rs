@@ -251,7 +251,7 @@ fn keep_missing_parts(old: &Entries, new: &mut Entries) -> BTreeSet<PathBuf> {
 /// Returns the part of a package that a path belongs to, under the name of the format 2025-09.
 pub(super) fn part_of(path: &Path) -> PathBuf {
     match path.iter().next().and_then(|top| top.to_str()) {
-        Some("problem_statement" | "problem.pdf") => "statement".into(),
+        Some("problem_statement" | "problem.pdf" | "statement.pdf") => "statement".into(),
         Some("output_validators") => "output_validator".into(),
         Some("input_format_validators") => "input_validators".into(),
         Some("data") => path.iter().take(2).collect(),

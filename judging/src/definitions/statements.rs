@@ -78,8 +78,9 @@ impl Editor<'_> {
                 title.or_insert_with(|| stored.name.as_str().into());
             }
         }
-        self.remove_statement(language, "tex")?;
-        self.remove_statement(language, "md")?;
+        for extension in ["tex", "md", "html"] {
+            self.remove_statement(language, extension)?;
+        }
         if !text.is_empty() {
             let dir = self.statement_directory();
             self.write(&format!("{dir}/problem.{language}.md"), text)?;
@@ -119,6 +120,7 @@ impl Editor<'_> {
         }
         if language == ENGLISH && extension == "pdf" {
             self.remove("problem.pdf")?;
+            self.remove("statement.pdf")?;
         }
         Ok(())
     }

@@ -1,6 +1,7 @@
 //! Finds the statement files, and extracts the problem name from a statement if no other file sets
 //! it.
 
+use std::collections::BTreeSet;
 use std::io::Read;
 use std::path::Path;
 
@@ -14,6 +15,7 @@ const SEARCHED: u64 = 64 << 10;
 
 /// Finds `problem_statement/problem[.<language>].{tex,pdf}` (legacy),
 /// `statement/problem.<language>.{tex,md,pdf}` (2025-09) and DOMjudge's top-level `problem.pdf`.
+/// As in Google's archive, the text may be HTML, and the PDF a top-level `statement.pdf`.
 pub(super) fn read(tree: &PackageTree) -> Result<Vec<Statement>, PackageError> {
     let mut statements = Vec::new();
     for directory in ["problem_statement", "statement"] {
@@ -26,8 +28,8 @@ pub(super) fn read(tree: &PackageTree) -> Result<Vec<Statement>, PackageError> {
             };
             let parts: Vec<&str> = name.split('.').collect();
             let language = match parts[..] {
-                ["problem", "tex" | "md" | "pdf"] => "en",
-                ["problem", language, "tex" | "md" | "pdf"] => language,
+                ["problem", "tex" | "md" | "html" | "pdf"] => "en",
+                ["problem", language, "tex" | "md" | "html" | "pdf"] => language,
                 _ => continue,
             };
             statements.push(Statement {
@@ -42,6 +44,20 @@ pub(super) fn read(tree: &PackageTree) -> Result<Vec<Statement>, PackageError> {
             path: file.real,
         });
     }
+    // HTML beside a source is generated from it, and may be outdated.
+    let with_source = statements
+        .iter()
+        .filter(|one| has_format(one, "tex") || has_format(one, "md"));
+    let with_source = BTreeSet::from_iter(with_source.map(|one| one.language.clone()));
+    statements.retain(|one| !has_format(one, "html") || !with_source.contains(&one.language));
+    if lacks_english_pdf(&statements)
+        && let Ok(Some(file)) = tree.find_file(&tree.root_dir(), "statement.pdf")
+    {
+        statements.push(Statement {
+            language: "en".to_owned(),
+            path: file.real,
+        });
+    }
     if statements.is_empty() {
         tree.warn(
             Path::new("problem_statement"),
@@ -50,6 +66,20 @@ pub(super) fn read(tree: &PackageTree) -> Result<Vec<Statement>, PackageError> {
         );
     }
     Ok(statements)
+}
+
+fn has_format(statement: &Statement, extension: &str) -> bool {
+    statement
+        .path
+        .extension()
+        .is_some_and(|own| own == extension)
+}
+
+/// If all texts are in other languages, a PDF without a language is hardly English.
+fn lacks_english_pdf(statements: &[Statement]) -> bool {
+    let english = Vec::from_iter(statements.iter().filter(|one| one.language == "en"));
+    let has_pdf = english.iter().any(|one| has_format(one, "pdf"));
+    statements.is_empty() || !english.is_empty() && !has_pdf
 }
 
 /// Returns the name in a LaTeX statement: `plainproblemname` if present, and otherwise

@@ -18,6 +18,7 @@ use crate::spelling::{is_near_file_name, is_near_word};
 /// The parts of the format that are read as a whole, or that only the jury's own tools need.
 const KNOWN: &str = "problem.yaml domjudge-problem.ini .timelimit function.json gavel.yaml \
     submissions.json submissions/submissions.yaml submissions/submissions.json problem.pdf \
+    statement.pdf \
     statement problem_statement attachments solution problem_slide generators answer_validators \
     input_visualizer output_visualizer data/invalid_input data/invalid_inputs data/invalid_answer \
     data/invalid_answers data/invalid_output data/invalid_outputs data/valid_output \
@@ -165,7 +166,7 @@ fn statement_name(package: &ProblemPackage, file: &UnusedFile) -> Option<String>
     let is_meant = package.statements.is_empty()
         && has("statement problem_statement", dir)
         && is_near_word(stem, "problem")
-        && has("md tex pdf", &file.extension());
+        && has("md tex html pdf", &file.extension());
     let right = format!("{dir}/problem.{rest}");
     (is_meant && right != file.path).then_some(right)
 }
