@@ -180,6 +180,10 @@ fn retention_waits_for_a_pending_event_and_for_no_other() {
         )
     };
     let is_deleted = |open: &RunsFixture, path: &str| open.get(path)["id"].is_null();
+    // A new cluster agrees on one first cutoff, which waits for no webhook. Only a period of
+    // seconds lets a submission be older than that.
+    let first = submit(&open, json!({"problem": "sum"}));
+    until("retention has begun", || is_deleted(&open, &first));
     let awaited = submit(
         &open,
         json!({"problem": "sum", "webhook": {"url": receiver.url()}}),

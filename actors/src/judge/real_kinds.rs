@@ -428,8 +428,9 @@ async fn large_testcases_are_not_loaded_into_memory() {
         assert_eq!(report.verdict, verdict, "{problem}: {}", describe(&report));
     }
     let mib = |bytes: u64| bytes >> 20;
-    let import = imported - before;
-    let judging = peak_memory_bytes() - imported;
+    // The kernel sums its counters of each CPU only roughly, so a peak can fall by a few pages.
+    let import = imported.saturating_sub(before);
+    let judging = peak_memory_bytes().saturating_sub(imported);
     println!(
         "two packages of {} MiB: {} MiB more for importing, {} MiB more for judging, {} MiB at most",
         mib(LARGE),

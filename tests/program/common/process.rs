@@ -104,6 +104,11 @@ impl Process {
     pub(crate) fn log(&self) -> String {
         std::fs::read_to_string(&self.log).unwrap_or_default()
     }
+
+    /// Whether any line has that level. A warning may quote a broker's `INTERNAL_ERROR`.
+    pub(crate) fn has_logged_an_error(&self) -> bool {
+        self.log().contains(r#""level":"ERROR""#)
+    }
 }
 
 impl Drop for Process {

@@ -130,7 +130,7 @@ fn shutdown_does_not_wait_for_language_self_tests() {
     assert!(server.terminate().success(), "{}", server.log());
     let log = server.log();
     assert!(log.contains("drained"), "{log}");
-    assert!(!log.contains("ERROR"), "{log}");
+    assert!(!server.has_logged_an_error(), "{log}");
 }
 
 /// Returns the log line that reports a language as disabled.

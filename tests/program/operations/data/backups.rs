@@ -87,7 +87,7 @@ fn a_backup_under_load_restores_everything_that_was_acknowledged_before() {
     );
     site.ids = before;
     assert_eq!(site.responses(&server), site.responses(&site.server));
-    assert!(!server.log().contains("ERROR"), "{}", server.log());
+    assert!(!server.has_logged_an_error(), "{}", server.log());
 }
 
 #[test]

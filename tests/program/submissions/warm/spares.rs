@@ -84,7 +84,7 @@ fn a_crashed_or_stuck_compiler_is_replaced_by_the_ordinary_command() {
         assert_eq!((&ran["stdout"], compiled), (&json!(text), Repeated));
     }
     assert!(server.terminate().success());
-    assert!(!server.log().contains("ERROR"), "{}", server.log());
+    assert!(!server.has_logged_an_error(), "{}", server.log());
 }
 
 #[test]
