@@ -17,6 +17,7 @@ mod settling;
 mod shared_files;
 mod state;
 mod testcases;
+mod trials;
 mod uploads;
 mod versions;
 
@@ -35,7 +36,8 @@ use sandboxes::sandbox::format_error_chain;
 use store::records::Records;
 use tokio::sync::watch;
 
-use self::directories::DirectoryReader;
+pub use self::directories::OverriddenDirectory;
+use self::directories::{Directory, DirectoryReader};
 pub use self::following::{VersionRecord, VersionSummary};
 pub(crate) use self::inventory::MAX_DELETIONS;
 pub use self::inventory::{Entry, Inventory, VersionMark, VersionState};
@@ -47,6 +49,8 @@ pub use self::scoring::{
 pub use self::shared_files::{SharedFiles, walk_tree};
 pub use self::state::VersionKey;
 pub use self::testcases::{AnswerContent, OpenTestcase, OpenTestcaseCache};
+use self::trials::TrialRequests;
+pub use self::trials::{TrialOutcome, TrialState};
 use self::uploads::Uploads;
 pub use self::uploads::{StagedPackage, UploadError};
 pub use self::versions::{StagingDir, StoredPackages, fsync_tree};
@@ -99,6 +103,7 @@ struct Shared {
     /// The position in the store's journal that `state` has reached.
     followed: AtomicU64,
     changed: watch::Sender<()>,
+    trial_requests: TrialRequests,
     /// Whether the files of all problems have been here once.
     was_complete: AtomicBool,
 }
@@ -107,17 +112,16 @@ struct Shared {
 struct Contents {
     /// The active package of each problem.
     by_id: BTreeMap<ProblemId, Arc<ProblemPackage>>,
-    /// Packages from the configured directories that an uploaded version overrides, or that have
-    /// failed their trial.
+    /// Packages from the configured directories that an uploaded version overrides.
     covered: BTreeMap<ProblemId, Arc<ProblemPackage>>,
     /// The problems whose package was uploaded.
     uploaded: BTreeSet<ProblemId>,
     /// The versions in use that are not loaded. Their problems are not in `by_id`.
     awaited: BTreeMap<ProblemId, ContentHash>,
-    /// The packages as they are in their directories, if the gate has converted or refused them.
-    originals: BTreeMap<ProblemId, Arc<ProblemPackage>>,
-    /// What the gate has made of the originals that a running contest still uses.
-    after_contest: BTreeMap<ProblemId, Option<Arc<ProblemPackage>>>,
+    /// The configured directories, whether or not they are in use.
+    directories: BTreeMap<ProblemId, Directory>,
+    /// Those that a running contest uses as they were before an upgrade.
+    kept_for_contests: BTreeSet<ProblemId>,
     broken: Vec<BrokenPackage>,
     /// Built on first use, and reset by every change to `by_id` or `covered`.
     index: OnceLock<Index>,
@@ -164,6 +168,7 @@ impl ProblemLibrary {
                 records: OnceLock::new(),
                 followed: AtomicU64::new(following::NEVER),
                 changed: watch::Sender::default(),
+                trial_requests: TrialRequests::default(),
                 was_complete: AtomicBool::default(),
             }),
         }
@@ -202,17 +207,12 @@ impl ProblemLibrary {
         self.contents().by_id.values().cloned().collect()
     }
 
-    /// A digest of the usable packages in the configured directories, including those that an
-    /// upload overrides.
+    /// A digest of the packages in the configured directories, whether or not they are in use.
     #[must_use]
     pub fn directories_digest(&self) -> ContentHash {
         let contents = self.contents();
-        let in_use = contents.by_id.iter();
-        let in_use = in_use.filter(|(id, _)| !contents.uploaded.contains(*id));
-        let all = BTreeMap::from_iter(in_use.chain(&contents.covered));
-        let lines = all
-            .iter()
-            .map(|(id, package)| format!("{id} {}\n", package.hash));
+        let all = contents.directories.iter();
+        let lines = all.map(|(id, directory)| format!("{id} {}\n", directory.hash));
         ContentHash::of(String::from_iter(lines).as_bytes())
     }
 
@@ -265,26 +265,6 @@ impl ProblemLibrary {
         contents.by_id.remove(id);
     }
 
-    /// Stops serving a package of a configured directory, and lists it as broken. Submissions that
-    /// were accepted for it are still judged.
-    pub fn mark_directory_broken(&self, package: &ProblemPackage, code: &'static str, why: &str) {
-        let mut contents = self.shared.packages.write();
-        if !contents.uploaded.contains(&package.id) {
-            let served = contents.by_id.remove_entry(&package.id);
-            contents.covered.extend(served);
-            contents.index.take();
-        }
-        contents.broken.retain(|it| it.root != package.root);
-        contents.broken.push(BrokenPackage {
-            root: package.root.clone(),
-            code,
-            message: why.to_owned(),
-        });
-        drop(contents);
-        tracing::warn!(root = %package.root.display(), code, "{why}");
-        self.shared.changed.send_replace(());
-    }
-
     /// Whether the problem's package was uploaded instead of coming from a configured directory.
     #[must_use]
     pub fn is_uploaded(&self, id: &ProblemId) -> bool {
@@ -335,7 +315,8 @@ impl Contents {
     fn index(&self) -> &Index {
         self.index.get_or_init(|| {
             // Among packages with the same hash, the last one stays: the first active one.
-            let others = self.covered.values().chain(self.originals.values());
+            let earlier = self.directories.values().flat_map(|it| &it.earlier);
+            let others = self.covered.values().chain(earlier);
             let all = self.by_id.values().chain(others).rev();
             let asked = self
                 .by_id
@@ -387,36 +368,41 @@ fn read_all(mut reader: DirectoryReader<'_>, directories: &[PathBuf]) -> Content
         .flat_map(|dir| package_roots(dir, &mut contents.broken))
         .collect::<BTreeSet<_>>()
     {
-        match reader.read(&root) {
-            Ok(package) => add(&mut contents, package),
-            Err(error) => contents.broken.push(broken(&root, &error)),
+        let (directory, broken) = reader.read(&root);
+        contents.broken.extend(broken);
+        if let Some(directory) = directory {
+            add(&mut contents, directory);
         }
     }
     reader.remove_unused_copies();
-    contents.originals = reader.originals;
     for package in &contents.broken {
         tracing::warn!(root = %package.root.display(), code = package.code, "{}", package.message);
     }
     contents
 }
 
-fn add(contents: &mut Contents, package: ProblemPackage) {
-    if let Some(first) = contents.by_id.get(&package.id) {
-        contents.broken.push(BrokenPackage {
+fn add(contents: &mut Contents, directory: Directory) {
+    let id = directory.id.clone();
+    let first = contents.directories.get(&id);
+    if let Some(first) = first.filter(|first| first.gated.is_some()) {
+        // One that the gate has refused is listed already.
+        let duplicate = directory.gated.is_some().then(|| BrokenPackage {
             message: format!(
                 "{} has the same id as {}, which was found first",
-                package.root.display(),
+                directory.root.display(),
                 first.root.display()
             ),
-            root: package.root,
+            root: directory.root,
             code: "package_duplicate_id",
         });
+        contents.broken.extend(duplicate);
         return;
     }
-    for warning in &package.warnings {
-        tracing::debug!(problem = %package.id, "{warning}");
+    for warning in directory.gated.iter().flat_map(|gated| &gated.warnings) {
+        tracing::debug!(problem = %id, "{warning}");
     }
-    contents.by_id.insert(package.id.clone(), Arc::new(package));
+    contents.directories.insert(id.clone(), directory);
+    contents.offer_directory(&id);
 }
 
 /// Returns the package directories: `dir` itself, or its subdirectories that have metadata.

@@ -43,11 +43,12 @@ use std::time::Duration;
 
 use actors::janitor::Cleaner;
 use actors::pool::PoolKind;
+use actors::problems::TrialState;
 use backon::{BackoffBuilder, ExponentialBuilder};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use judging::events::{Event, Sequenced};
-use judging::ids::ContentHash;
+use judging::ids::{ContentHash, ProblemId};
 use judging::submissions::Submission;
 use parking_lot::Mutex;
 use store::event_log::{EmbeddedEventLog, EventLog, LogError};
@@ -81,16 +82,21 @@ const REFUSED: Duration = Duration::from_millis(50);
 const ECHO: Duration = Duration::from_secs(5);
 
 /// The pool and package that a gateway assigns to a submission.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub struct JobAssignment {
     /// The pool.
     pub pool: PoolKind,
     /// The version of its problem's package.
     pub package: Option<ContentHash>,
+    /// Whether that version may judge.
+    pub trial: TrialState,
 }
 
 /// Finds the destination of a submission.
 pub type JobAssigner = Arc<dyn Fn(&Submission) -> JobAssignment + Send + Sync>;
+
+/// Asks for the trial of a problem's directory, and returns whether it is still pending.
+pub type TrialRequester = Arc<dyn Fn(&ProblemId) -> bool + Send + Sync>;
 
 /// The dependencies of a [`StreamLog`].
 pub struct StreamLogDependencies {
@@ -106,6 +112,8 @@ pub struct StreamLogDependencies {
     pub clock: Arc<dyn Clock>,
     /// Finds the destination of a submission.
     pub route: JobAssigner,
+    /// Asks for the trials for which submissions wait.
+    pub request_trial: TrialRequester,
     /// The name of this gateway.
     pub name: String,
 }
@@ -123,6 +131,7 @@ pub(crate) struct Shared {
     /// Deferred submissions, which wait for the turn of their tenant.
     pub(crate) turns: Turns,
     pub(crate) route: JobAssigner,
+    pub(crate) request_trial: TrialRequester,
     /// The name of this gateway.
     pub(crate) name: String,
     /// Notes of submissions that are about to be published.
@@ -179,6 +188,7 @@ impl StreamLog {
                 store: parts.store,
                 clock: parts.clock,
                 route: parts.route,
+                request_trial: parts.request_trial,
                 name: parts.name,
                 echoes: Echoes::default(),
                 doubts: UnconfirmedSubmissions::default(),
@@ -295,16 +305,21 @@ impl Shared {
     }
 
     async fn accept(&self, submission: Submission, deferred: bool) -> Result<u64, LogError> {
-        let deferred = deferred || self.store.must_defer_judging(&submission);
         let note = self.notes.lock().remove(&submission.id);
         let note = note.unwrap_or_default();
         let destination = (self.route)(&submission);
+        let untried = (destination.trial != TrialState::Passed).then(|| submission.problem.clone());
+        if let Some(problem) = &untried {
+            (self.request_trial)(problem);
+        }
+        let deferred = deferred || untried.is_some() || self.store.must_defer_judging(&submission);
         let id = submission.id;
         let queue = JobQueue::of(destination.pool, &submission);
         let key_free_at = self.key_free_at(&submission);
         let (mut envelope, large) = Envelope::pack(submission);
         envelope.key_free_at = key_free_at;
         envelope.metadata.package = destination.package;
+        envelope.metadata.untried = untried;
         envelope.metadata.reply = note.reply;
         envelope.metadata.expires_at = note.expires_at;
         envelope.deferred = deferred;

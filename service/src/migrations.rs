@@ -97,7 +97,8 @@ async fn store_reply_cursor(records: &Records) -> Result<(), Refusal> {
     Ok(())
 }
 
-async fn until_done<F: Future<Output = Result<(), Refusal>>>(attempt: impl Fn() -> F) {
+/// Repeats an attempt until it succeeds.
+pub(crate) async fn until_done<F: Future<Output = Result<(), Refusal>>>(attempt: impl Fn() -> F) {
     let mut failures = 0;
     while let Err(error) = attempt().await {
         failures += 1;

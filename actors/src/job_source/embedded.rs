@@ -28,6 +28,7 @@ use super::turns::TurnOwner;
 use super::weighted::Weights;
 use super::{Job, JobSource, PoolSelector, QueueDepth};
 use crate::pool::PoolKind;
+use crate::problems::ProblemLibrary;
 
 /// Attempts before a submission ends as a judge error.
 pub const MAX_ATTEMPTS: u32 = 3;
@@ -109,6 +110,14 @@ impl EmbeddedJobSource {
         })
     }
 
+    /// Holds the jobs of the library's directories until their trials have ended.
+    #[must_use]
+    pub fn waiting_for_trials_of(self, library: &ProblemLibrary) -> Self {
+        library.notify_on_trial_end(Arc::clone(&self.wake));
+        self.paused.lock().library = Some(library.clone());
+        self
+    }
+
     /// Reads the log up to its current end. Later events are left for the next call, so that this
     /// one terminates.
     fn follow(&self, queue: &mut Queue) {
@@ -179,10 +188,11 @@ impl JobSource for EmbeddedJobSource {
                 queue.pop(pools)?
             };
             match self.store.submission(judgement.submission) {
-                Ok(Some(submission)) if self.store.must_defer_judging(&submission) => {
-                    self.paused.lock().hold(&submission, judgement, attempt);
-                }
                 Ok(Some(submission)) => {
+                    let mut paused = self.paused.lock();
+                    if paused.hold(&self.store, &submission, judgement, attempt) {
+                        continue;
+                    }
                     return Some(Job {
                         judgement,
                         submission: Arc::new(submission),

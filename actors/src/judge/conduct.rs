@@ -17,6 +17,7 @@ use super::progress::{Progress, during};
 use super::report::{Ending, Reporter, testcase_count};
 use crate::job_source::Job;
 use crate::pool::SlotLease;
+use crate::problems::TrialState;
 
 /// Judges `job`, on the slot of `lease` if it is in the right pool. The slot is released before
 /// this resolves.
@@ -104,6 +105,9 @@ async fn package_of(
     let problem = &job.submission.problem;
     if let Some(package) = &job.package {
         return Ok(Arc::clone(package));
+    }
+    if let TrialState::Failed(why) = env.library.trial_state(&job.submission) {
+        return Err(JudgingFailure::Permanent(why));
     }
     let gone = || JudgingFailure::Permanent(format!("problem {problem} no longer exists"));
     let hash = env.library.version_for(&job.submission).ok_or_else(gone)?;

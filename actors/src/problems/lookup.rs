@@ -146,10 +146,11 @@ impl ProblemLibrary {
         hash: ContentHash,
     ) -> Option<Arc<ProblemPackage>> {
         let contents = self.contents();
-        let all = [&contents.by_id, &contents.covered, &contents.originals];
-        all.iter()
-            .find_map(|it| it.get(id).filter(|it| it.hash == hash))
-            .cloned()
+        let earlier = contents.directories.get(id).map(|it| &it.earlier);
+        let current = [&contents.by_id, &contents.covered].map(|all| all.get(id));
+        let all = current.into_iter().flatten();
+        let mut all = all.chain(earlier.into_iter().flatten());
+        all.find(|package| package.hash == hash).cloned()
     }
 
     /// Loads a version if it is on disk. Blocks.

@@ -5,13 +5,11 @@
 //! submissions keep the meaning that the name had when they first used it.
 
 use std::cell::LazyCell;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use contests::Contest;
 use judging::identities::NameHolder;
 use judging::ids::ProblemId;
-use judging::packages::ProblemPackage;
 use judging::submissions::Submission;
 use judging::tenants::OPERATOR_TENANT;
 
@@ -90,22 +88,6 @@ impl ProblemLibrary {
     #[must_use]
     pub fn is_in_configured_directory(&self, id: &ProblemId) -> bool {
         self.is_served_from_configured_directory(id) || self.contents().covered.contains_key(id)
-    }
-
-    /// Returns the configured directories that uploaded versions override, each with its package
-    /// unless it is broken.
-    #[must_use]
-    pub fn overridden_directories(&self) -> BTreeMap<ProblemId, Option<Arc<ProblemPackage>>> {
-        let contents = self.contents();
-        let roots = contents.broken.iter().map(|it| &it.root);
-        let ids = roots.filter_map(|root| Some(ProblemId::from(root.file_name()?.to_str()?)));
-        let broken = ids.filter(|id| contents.uploaded.contains(id));
-        let mut all = BTreeMap::from_iter(broken.map(|id| (id, None)));
-        let covered = contents.covered.iter();
-        for (id, package) in covered.filter(|(id, _)| contents.uploaded.contains(*id)) {
-            all.insert(id.clone(), Some(Arc::clone(package)));
-        }
-        all
     }
 
     /// Returns the holder of an id. While the store is restarting, it is the last known one.

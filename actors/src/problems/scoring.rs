@@ -307,7 +307,11 @@ impl ProblemLibrary {
                     .map(Some),
             );
         }
-        versions.insert(in_use);
+        // After an upgrade, stored rules show that a directory has been judging.
+        let is_untried = self
+            .get(problem)
+            .is_some_and(|package| !self.has_passed_trial(&package));
+        versions.insert(in_use.filter(|_| !is_untried));
         let mut is_complete = true;
         for version in versions.into_iter().flatten() {
             if records.get(&RULES.key([problem, &version]))?.is_some() {

@@ -75,7 +75,9 @@ async fn fold(fixture: &Fixture, round: usize, events: usize) -> anyhow::Result<
         route: Arc::new(|_| JobAssignment {
             pool: PoolKind::Container,
             package: None,
+            trial: actors::problems::TrialState::Passed,
         }),
+        request_trial: Arc::new(|_| false),
         name: "bench".to_owned(),
     });
     let begun = Instant::now();

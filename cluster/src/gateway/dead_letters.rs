@@ -22,7 +22,7 @@ use lapin::types::FieldTable;
 use super::leader::{await_can_lead, can_lead};
 use super::members::FORGET_AFTER;
 use super::restarts::Restarts;
-use super::sweeping::{is_pending, publish_end};
+use super::sweeping::{is_pending, publish_end, tried_destination};
 use super::{ClusterLanguages, Members};
 use crate::broker::start_consumer;
 use crate::messages::{
@@ -37,7 +37,7 @@ use crate::rules::passing::{
     DELIVERIES_EXHAUSTED, DeadLetterAction, HeldDeadLetter, HostAvailability, MissingResource,
     PassingHistory,
 };
-use crate::stream_log::Shared;
+use crate::stream_log::{JobAssignment, Shared};
 use crate::topology::{self, JobQueue};
 
 /// Delay before reconnecting or retrying.
@@ -259,9 +259,30 @@ async fn resume(
             break;
         }
     }
-    envelope.metadata.package = (shared.route)(envelope.without_files()).package;
+    let Some(destination) = await_trial(shared, judgement, &envelope).await else {
+        return;
+    };
+    envelope.metadata.package = destination.package;
     (passed.is_paused, passed.is_resumed) = (false, true);
     hand_over(shared, judgement, envelope, passed).await;
+}
+
+/// Holds a job until the version in use may judge. Returns `None` if the job has ended meanwhile.
+async fn await_trial(
+    shared: &Arc<Shared>,
+    judgement: JudgementId,
+    envelope: &Envelope,
+) -> Option<JobAssignment> {
+    loop {
+        let destination = tried_destination(shared, judgement, envelope.without_files()).await;
+        if destination.is_some() {
+            return destination;
+        }
+        tokio::time::sleep(PAUSE).await;
+        if !is_pending(&shared.store, judgement) {
+            return None;
+        }
+    }
 }
 
 /// Holds a stopped run until its turn, and requeues it.
@@ -337,8 +358,7 @@ async fn hand_over(
     mut envelope: Envelope,
     mut passed: PassingHistory,
 ) {
-    let destination = (shared.route)(envelope.without_files());
-    let pool = destination.pool;
+    let pool = (shared.route)(envelope.without_files()).pool;
     let own_queue = JobQueue::of(pool, envelope.without_files());
     let is_stopped = std::mem::take(&mut passed.is_stopped);
     passed.is_restarted |= is_stopped;
@@ -354,6 +374,9 @@ async fn hand_over(
         // The requested package version may be gone for good, but every gateway has the current
         // one.
         MissingResource::Content | MissingResource::Gone => {
+            let Some(destination) = await_trial(shared, judgement, &envelope).await else {
+                return;
+            };
             envelope.metadata.package = destination.package.or(envelope.metadata.package);
             envelope.without_files().priority
         }

@@ -5,10 +5,11 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use judging::ids::{ContestId, ProblemId, SubmissionId};
+use judging::ids::{ContestId, JudgementId, ProblemId, SubmissionId};
 use lapin::Channel;
 use parking_lot::Mutex;
 
+use super::sweeping::tried_destination;
 use super::{LeaderState, Members};
 use crate::messages::{Envelope, JobMetadata, StreamMessage, WakeNotice};
 use crate::publisher::Message;
@@ -96,7 +97,10 @@ impl Releasing<'_> {
             let look_up = || !self.shared.store.may_resume_judging(&of.0, &of.1);
             *pauses.lock().entry(of.clone()).or_insert_with(look_up)
         };
-        let must_wait = |note: &JobMetadata| note.of.as_ref().is_some_and(is_paused);
+        let is_untried = |problem: &ProblemId| (self.shared.request_trial)(problem);
+        let must_wait = |note: &JobMetadata| {
+            note.of.as_ref().is_some_and(is_paused) || note.untried.as_ref().is_some_and(is_untried)
+        };
         let chosen = self.shared.turns.choose(queue, places, must_wait);
         window.record_refill(chosen.len() >= places);
         let jobs = chosen
@@ -134,10 +138,24 @@ impl Releasing<'_> {
             shared.turns.put_back(id);
             return None;
         };
-        envelope.metadata = JobMetadata { of: None, ..note };
-        if pause.is_some() {
-            // The jury may have corrected the problem since the submission arrived.
-            envelope.metadata.package = (shared.route)(envelope.without_files()).package;
+        // The jury or the trial may have changed the problem since the submission arrived.
+        let may_have_changed = pause.is_some() || note.untried.is_some();
+        envelope.metadata = JobMetadata {
+            of: None,
+            untried: None,
+            ..note
+        };
+        if may_have_changed {
+            let judgement = JudgementId {
+                submission: id,
+                generation: 1,
+            };
+            let submission = envelope.without_files();
+            let Some(destination) = tried_destination(shared, judgement, submission).await else {
+                shared.turns.put_back(id);
+                return None;
+            };
+            envelope.metadata.package = destination.package;
         }
         let wake = WakeNotice::of(&envelope);
         let message = StreamMessage::Accepted(Box::new(envelope));

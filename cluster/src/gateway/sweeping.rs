@@ -9,6 +9,7 @@ use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use actors::problems::TrialState;
 use futures_util::future::join_all;
 use judging::events::Event;
 use judging::ids::{JudgementId, SubmissionId};
@@ -26,7 +27,7 @@ use crate::publisher::Message;
 use crate::rules::Millis;
 use crate::rules::presence::Role;
 use crate::rules::sweeper::{LostJobSweeper, SweepAction, SweeperConfig};
-use crate::stream_log::Shared;
+use crate::stream_log::{JobAssignment, Shared};
 use crate::topology::{self, JobQueue, depth};
 
 /// Interval between sweeps.
@@ -368,16 +369,22 @@ fn config(max_wait: Option<Duration>) -> SweeperConfig {
 }
 
 /// Republishes a job to its queue. Returns whether the broker confirmed it.
-pub(super) async fn enqueue_job(shared: &Shared, judgement: JudgementId, queue: JobQueue) -> bool {
+pub(super) async fn enqueue_job(
+    shared: &Arc<Shared>,
+    judgement: JudgementId,
+    queue: JobQueue,
+) -> bool {
     let Ok(Some(submission)) = shared.store.submission(judgement.submission) else {
+        return false;
+    };
+    let Some(destination) = tried_destination(shared, judgement, &submission).await else {
         return false;
     };
     let queue = queue.name(&shared.topology);
     tracing::warn!(%judgement, queue, "a job was lost; requeuing it");
     metrics::counter!("gavel_jobs_resent_total").increment(1);
-    let package = (shared.route)(&submission).package;
     let (mut envelope, _) = Envelope::pack(submission);
-    envelope.metadata.package = package;
+    envelope.metadata.package = destination.package;
     let message = StreamMessage::Accepted(Box::new(envelope));
     let properties = message.properties(shared.clock.now());
     let properties = with_header(properties, RESEND_HEADER, AMQPValue::LongInt(1));
@@ -392,6 +399,22 @@ pub(super) async fn enqueue_job(shared: &Shared, judgement: JudgementId, queue: 
         tracing::warn!(%judgement, %error, "failed to requeue a job; will retry");
     }
     published.is_ok()
+}
+
+/// Returns the destination of a job whose version may judge. Otherwise it asks for the problem's
+/// trial, or ends the judgement if that has failed.
+pub(super) async fn tried_destination(
+    shared: &Arc<Shared>,
+    judgement: JudgementId,
+    submission: &Submission,
+) -> Option<JobAssignment> {
+    let destination = (shared.route)(submission);
+    match &destination.trial {
+        TrialState::Passed => return Some(destination),
+        TrialState::Pending => _ = (shared.request_trial)(&submission.problem),
+        TrialState::Failed(why) => end(shared, judgement, why).await,
+    }
+    None
 }
 
 /// Ends a judgement with a judge error. If this happens more than once, the first verdict counts.

@@ -93,6 +93,9 @@ pub struct JobMetadata {
     /// envelope leaves this out, because it has the submission.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub of: Option<(ContestId, ProblemId)>,
+    /// The problem, if its directory had not passed its trial when the submission arrived.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub untried: Option<ProblemId>,
 }
 
 impl JobMetadata {

@@ -64,7 +64,9 @@ pub(super) fn named_log(dir: &std::path::Path, name: &str, clock: Arc<dyn Clock>
         route: Arc::new(|_| JobAssignment {
             pool: PoolKind::Container,
             package: None,
+            trial: TrialState::Passed,
         }),
+        request_trial: Arc::new(|_| false),
         name: name.to_owned(),
     })
 }

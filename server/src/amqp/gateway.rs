@@ -74,6 +74,7 @@ impl Gateway {
             store: store.clone(),
             clock: Arc::clone(&clock),
             route: route(problems, routing, catalogue.clone()),
+            request_trial: trial_requester(problems),
             name: link.name.clone(),
         });
         Ok(Self {
@@ -265,12 +266,20 @@ fn route(
 ) -> stream_log::JobAssigner {
     let problems = problems.clone();
     Arc::new(move |submission: &Submission| {
+        // This comes first, because the end of a trial can change the version.
+        let trial = problems.trial_state(submission);
         let package = problems.get(&submission.problem);
         JobAssignment {
+            trial,
             pool: routing.preferred_pool(&catalogue, submission, package.as_deref()),
             package: problems.version_for(submission),
         }
     })
+}
+
+fn trial_requester(problems: &ProblemLibrary) -> stream_log::TrialRequester {
+    let problems = problems.clone();
+    Arc::new(move |problem| problems.request_trial(problem))
 }
 
 fn bounds(config: &Config, run_limits: MaxLimits) -> IntakeBounds {

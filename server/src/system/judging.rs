@@ -194,7 +194,8 @@ impl SubsystemBuilder<'_> {
             serving.map_or(1, PoolHandle::max_leases)
         };
         let jobs = EmbeddedJobSource::open(&storage.store, Weights::default(), classify, slots)
-            .context("failed to open the queue")?;
+            .context("failed to open the queue")?
+            .waiting_for_trials_of(self.problems);
         self.start(pools, Arc::clone(&storage.log), Arc::new(jobs), None)
     }
 

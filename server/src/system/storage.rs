@@ -95,7 +95,10 @@ impl SubsystemBuilder<'_> {
             contest_files::load(&config.paths.contests, &config.paths.data, clock.now());
         files.is_in_cluster = cluster.is_some();
         let contests = Registry::open(&store, files).context("failed to read the contests")?;
-        problems.keep_problems_of_running_contests(&contests.current(), clock.now());
+        // The commands that judge by themselves make their own checks.
+        if self.launch.in_background {
+            problems.require_trials(&contests.current(), clock.now());
+        }
         let boards = Boards::new(
             Arc::clone(clock),
             Arc::clone(&contests),

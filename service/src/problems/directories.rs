@@ -8,7 +8,6 @@
 
 use std::sync::Arc;
 
-use actors::judge::has_jury_programs;
 use actors::problems::StagedPackage;
 use judging::definitions::Editor;
 use judging::ids::{ContentHash, ProblemId};
@@ -55,6 +54,14 @@ impl DirectoryHistory {
         history
     }
 
+    /// Returns the one of a directory's `hashes` by which this history knows it, or else the first.
+    /// An earlier release has recorded the hash of what it made of the directory.
+    fn known_hash(&self, hashes: &[ContentHash]) -> Option<ContentHash> {
+        let seen = self.sightings.iter().map(|sighting| sighting.hash);
+        let known = seen.rev().find(|hash| hashes.contains(hash));
+        known.or(hashes.first().copied())
+    }
+
     /// Notes what a gateway has found. Returns whether that is a change that no gateway has stored.
     fn note(&mut self, gateway: &str, hash: ContentHash) -> bool {
         let own = self.sightings.iter().rfind(|it| it.gateway == gateway);
@@ -82,33 +89,14 @@ impl Service {
         self.access().wait_for_cluster_changes().await?;
         for id in self.problems.library.problems_with_overridden_directories() {
             match retrying(|| self.adopt_directory(&id)).await {
-                // The directory has changed again since it was read, or a contest's rules refuse
-                // it. The next start reads it anew.
-                Err(
-                    error @ (Refusal::Problem(ProblemError::Package { .. }) | Refusal::Conflict(_)),
-                ) => {
+                // The directory has changed again since it was read. The next start reads it anew.
+                Err(Refusal::Problem(error @ ProblemError::Package { .. })) => {
                     tracing::error!(problem = %id, %error, "a changed directory cannot be stored");
                 }
                 result => result?,
             }
         }
         Ok(())
-    }
-
-    pub(super) async fn adopt_if_changed(
-        &self,
-        id: &ProblemId,
-        directory: Option<&Arc<ProblemPackage>>,
-        needs_trial: bool,
-    ) -> Result<(), Refusal> {
-        match retrying(|| self.adopt_directory(id, directory, needs_trial)).await {
-            // The directory has changed again since it was read. The next start reads it anew.
-            Err(Refusal::Problem(error @ ProblemError::Package { .. })) => {
-                tracing::error!(problem = %id, %error, "a changed directory cannot be stored");
-                Ok(())
-            }
-            result => result,
-        }
     }
 
     /// Records the directory that the first uploaded version of a problem overrides, or that there
@@ -118,30 +106,33 @@ impl Service {
         if library.is_uploaded(id) || self.owner_of(id) != OPERATOR_TENANT {
             return None;
         }
-        let hash = library.gated_version(id);
+        let hash = library.directory_hash(id);
         let history = DirectoryHistory::starting_with(self.problems.imports.gateway(), hash);
         tx.set(&DIRECTORIES.key([id]), &history);
         hash.map(|_| OVERRIDE_WARNING.to_owned())
     }
 
-    /// `directory` is `None` if it is broken.
-    async fn adopt_directory(
-        &self,
-        id: &ProblemId,
-        directory: Option<&Arc<ProblemPackage>>,
-        needs_trial: bool,
-    ) -> Result<(), Refusal> {
+    async fn adopt_directory(&self, id: &ProblemId) -> Result<(), Refusal> {
+        let library = &self.problems.library;
         let records = &self.problems.records;
         let key = DIRECTORIES.key([id]);
         let gateway = self.problems.imports.gateway();
-        let hash = directory.map(|it| it.hash);
+        let is_pending = library.is_trial_pending(id);
+        let directory = library.overridden_directory(id);
         let before = records.get(&key)?;
         let mut history = match &before {
             Some(history) => history.clone(),
-            None => DirectoryHistory::starting_with(gateway, hash),
+            None => DirectoryHistory::starting_with(gateway, directory.hashes.first().copied()),
         };
-        let changed = directory.filter(|it| history.note(gateway, it.hash));
-        if before.as_ref() == Some(&history) || changed.is_some() && needs_trial {
+        let hash = history.known_hash(&directory.hashes);
+        let usable = directory.package.as_ref().zip(hash);
+        let changed = usable.filter(|(_, hash)| history.note(gateway, *hash));
+        let changed = changed.map(|(package, _)| package);
+        if before.as_ref() == Some(&history) {
+            return Ok(());
+        }
+        if changed.is_some() && is_pending {
+            library.request_trial(id);
             return Ok(());
         }
         let held = match changed {
@@ -225,6 +216,15 @@ mod tests {
         check("a1 a2* a2 a1* a1");
         check("b1 b2* a2 a1* b1");
         check("b2* a2");
+    }
+
+    #[test]
+    fn another_conversion_of_the_same_files_is_no_change() {
+        let [files, old, new] = ["files", "old", "new"].map(|it| ContentHash::of(it.as_bytes()));
+        let mut history = DirectoryHistory::starting_with("a", Some(old));
+        let known = history.known_hash(&[files, new, old]).unwrap();
+        assert!(!history.note("a", known));
+        assert_eq!(history.known_hash(&[files, new]), Some(files));
     }
 
     #[test]

@@ -40,7 +40,10 @@ impl Service {
         loop {
             let library = &self.problems.library;
             for package in library.list() {
-                if seen.insert(package.id.clone(), package.hash) != Some(package.hash) {
+                if seen.get(&package.id) != Some(&package.hash)
+                    && library.has_passed_trial(&package)
+                {
+                    seen.insert(package.id.clone(), package.hash);
                     due.insert(package.id.clone());
                 }
             }

@@ -168,7 +168,7 @@ fn slow_trial_continues_as_a_job_across_a_restart() {
 }
 
 #[test]
-fn directory_with_a_failed_checker_is_broken_unless_a_running_contest_uses_it() {
+fn directory_with_a_failed_checker_is_broken_without_any_submission() {
     let problems = tempfile::tempdir().unwrap();
     for (id, checker) in [
         ("a-running", ACCEPTS_ALL),
@@ -196,16 +196,13 @@ fn directory_with_a_failed_checker_is_broken_unless_a_running_contest_uses_it() 
         let all = listed["broken"].as_array().into_iter().flatten();
         Value::from_iter(all.map(|it| it["package"].clone()))
     };
-    until("the last directory is tried", || broken() != json!([]));
-    assert_eq!(broken(), json!(["z-lenient"]));
+    // The contest has never had this checker, so it has nothing to keep.
+    until("both are broken", || {
+        let all = broken();
+        all == json!(["a-running", "z-lenient"]) || all == json!(["z-lenient", "a-running"])
+    });
     assert_eq!(anyone.get(server.url(), "problems/z-lenient").status, 404);
     assert_eq!(verdict(&server, "b-good", "echo 3"), "AC");
-
-    let ended = anyone.send(server.url(), "POST /api/v1/contests/cup/end", &Value::Null);
-    assert_eq!(ended.status, 200, "{ended:?}");
-    until("the contest's problem is broken", || {
-        broken() == json!(["z-lenient", "a-running"])
-    });
 }
 
 #[test]

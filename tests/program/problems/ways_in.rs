@@ -3,6 +3,7 @@
 //!
 //! `GAVEL_WAYS_SEEDS` sets the number of problems, and `GAVEL_WAYS_SEED` the first seed.
 
+mod checks;
 mod editing;
 mod formats;
 mod problem;
@@ -88,11 +89,13 @@ fn serve(dir: &Path, problems: &[Problem]) -> Server {
 fn every_way_in_gives_the_same_problem_or_the_same_refusal() {
     let problems = Vec::from_iter(seeds().map(Problem::new));
     let dir = tempfile::tempdir().unwrap();
-    let server = serve(dir.path(), &problems);
+    let mut server = serve(dir.path(), &problems);
     let mut faults = Vec::new();
+    let mut ids = Vec::new();
     for problem in &problems {
         for way in Way::all_for(problem) {
             let entered = enter(server.url(), way, problem);
+            ids.extend(entered.clone());
             let mut found = match &entered {
                 Ok(id) => differences(server.url(), id, way, problem),
                 Err(message) => Vec::from_iter(fault_of_refusal(message, way, problem)),
@@ -110,6 +113,14 @@ fn every_way_in_gives_the_same_problem_or_the_same_refusal() {
         assert_eq!(hashes[0], hashes[1], "the server wrote to {served:?}");
     }
     assert!(faults.is_empty(), "{}", faults.join("\n"));
+
+    let show = |url: &str, id: &str| (read(url, &format!("/{id}")).json(), describe(url, id));
+    let before = Vec::from_iter(ids.iter().map(|id| show(server.url(), id)));
+    assert!(server.terminate().success());
+    server.start_again();
+    for (id, before) in ids.iter().zip(before) {
+        assert_eq!(show(server.url(), id), before, "{id} after a restart");
+    }
 }
 
 fn enter(url: &str, way: Way, problem: &Problem) -> Entered {

@@ -159,6 +159,11 @@ impl UploadCheckQueue {
         hosts
     }
 
+    /// Whether any judgehost takes trials now.
+    pub fn has_hosts(&self) -> bool {
+        !self.hosts().is_empty()
+    }
+
     /// The number of trials that no judgehost has claimed.
     pub fn unclaimed_count(&self) -> usize {
         let offers = self.offers.lock();
