@@ -73,6 +73,7 @@ impl Service {
             let request = TrialRequest {
                 environment,
                 waiver: None,
+                tried: None,
                 may_wait: judgehosts.is_enabled()
                     && present_since.elapsed() < MAX_WAIT_FOR_JUDGEHOST,
                 urgency: Urgency::Foreground,
@@ -131,6 +132,7 @@ impl Service {
         let request = TrialRequest {
             environment,
             waiver: None,
+            tried: None,
             may_wait: self.build_queue().trials.is_enabled(),
             urgency: Urgency::Background,
         };

@@ -15,6 +15,7 @@ use actors::pool::Urgency;
 use actors::problems::StagingDir;
 use judging::packages::report::{CONVERSION_WARNING, WaivedImportFindings};
 use judging::packages::{Originals, ProblemPackage};
+use judging::tenants::OPERATOR_TENANT;
 
 use super::sources::broken;
 use super::{PendingVersion, ProblemError, blocking};
@@ -68,12 +69,20 @@ impl Service {
         wait: Duration,
     ) -> Result<Trial, Refusal> {
         let has_judgehosts = self.build_queue().trials.is_enabled();
-        let trying = self.try_once(environment, pending, has_judgehosts);
+        // A tenant could otherwise take slots without waiting for its turn.
+        let urgency = match self.owner_of(&pending.id) {
+            OPERATOR_TENANT => Urgency::Foreground,
+            _ => Urgency::Background,
+        };
+        let trying = self.try_once(environment, pending, has_judgehosts, urgency);
         let slow = || Ok(Trial::Unfinished("they need more time".to_owned()));
         let tried = tokio::time::timeout(wait, trying).await;
-        let in_use = self.problems.library.active_version(&pending.id);
+        let library = &self.problems.library;
+        let in_use = library.active_version(&pending.id);
         let is_in_use = pending.package().is_some_and(|package| {
-            Some(package.hash) == in_use && !Originals::beside(&package.root).exist()
+            Some(package.hash) == in_use
+                && library.has_passed_trial(package)
+                && !Originals::beside(&package.root).exist()
         });
         match tried.unwrap_or_else(|_| slow())? {
             // Waiting would protect nobody.
@@ -89,16 +98,18 @@ impl Service {
         environment: Option<&JudgeEnvironment>,
         pending: &mut PendingVersion,
         may_wait: bool,
+        urgency: Urgency,
     ) -> Result<Trial, Refusal> {
         let Some((incoming, staged)) = &mut pending.files else {
             return Ok(Trial::Passed);
         };
+        let base = pending.base.as_deref();
         let request = TrialRequest {
             environment,
             waiver: pending.origin.as_ref().map(|origin| &origin.waiver),
             may_wait,
-            urgency: Urgency::Background,
-            tried: pending.base.as_deref(),
+            urgency,
+            tried: base.filter(|base| self.problems.library.has_passed_trial(base)),
         };
         let (warnings, original) = match self.try_package(&request, &staged.package).await? {
             Tried::Passed { warnings, original } => (warnings, original),
@@ -164,20 +175,6 @@ impl Service {
     }
 
     /// Returns `None` if there is no machine to run it.
-    pub(super) async fn run_trial(
-        &self,
-        environment: Option<&JudgeEnvironment>,
-        package: &Arc<ProblemPackage>,
-    ) -> Option<TrialResult> {
-        self.run_task(
-            environment,
-            package,
-            &TrialTask::Programs,
-            Urgency::Background,
-        )
-        .await
-    }
-
     async fn run_task(
         &self,
         environment: Option<&JudgeEnvironment>,

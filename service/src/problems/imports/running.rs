@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use actors::judge::JudgeEnvironment;
 use actors::judge::tools::JuryTools;
+use actors::pool::Urgency;
 use cluster::transfer::builds::{self, PACKAGE_DIR, Progress, ProgressSender};
 use formats::plan::BuildPlan;
 use futures_util::stream::FuturesUnordered;
@@ -188,7 +189,8 @@ impl ImportRunner {
         loop {
             let total = done;
             progress.send_replace(Some(Progress { done, total, step }));
-            let tried = service.try_once(self.environment.as_deref(), pending, is_in_cluster);
+            let environment = self.environment.as_deref();
+            let tried = service.try_once(environment, pending, is_in_cluster, Urgency::Background);
             match tried.await? {
                 Trial::Passed => return Ok(()),
                 Trial::Unfinished(why) => step = format!("waiting to try the programs: {why}"),
