@@ -27,6 +27,7 @@ pub mod inputs;
 mod interaction;
 mod judgement_runs;
 mod jury;
+mod main_file;
 mod max_min;
 pub mod measure;
 mod named_files;
@@ -72,6 +73,7 @@ mod tests;
 pub mod tools;
 mod traces;
 mod validator;
+mod written_files;
 
 use std::cell::RefCell;
 use std::sync::Arc;

@@ -93,6 +93,7 @@ impl Requirement {
                 required = vec![Verdict::Tle];
             }
             TimeLimitInferenceRole::Upper
+            | TimeLimitInferenceRole::Unstated
             | TimeLimitInferenceRole::ByVerdicts
             | TimeLimitInferenceRole::No => {}
         }
@@ -104,8 +105,16 @@ impl Requirement {
         match self.time_limit {
             TimeLimitInferenceRole::Upper => true,
             TimeLimitInferenceRole::ByVerdicts => self.required == [Verdict::Tle],
-            TimeLimitInferenceRole::No | TimeLimitInferenceRole::Lower => false,
+            TimeLimitInferenceRole::Unstated
+            | TimeLimitInferenceRole::No
+            | TimeLimitInferenceRole::Lower => false,
         }
+    }
+
+    /// Returns whether it can hold only once the time limit is known.
+    fn needs_timeout(&self) -> bool {
+        let is_unstated = self.time_limit == TimeLimitInferenceRole::Unstated;
+        self.bounds_from_above() || is_unstated && self.required.contains(&Verdict::Tle)
     }
 
     fn bounds_from_below(&self) -> bool {
@@ -114,17 +123,21 @@ impl Requirement {
             TimeLimitInferenceRole::ByVerdicts => {
                 !self.permitted.is_empty() && !self.permitted.contains(&Verdict::Tle)
             }
-            TimeLimitInferenceRole::No | TimeLimitInferenceRole::Upper => false,
+            TimeLimitInferenceRole::Unstated
+            | TimeLimitInferenceRole::No
+            | TimeLimitInferenceRole::Upper => false,
         }
     }
 }
 
-/// How a requirement is used to infer the time limit (2025-09, "Timelimit inference").
+/// How a requirement is used to infer the time limit (2025-09, "Time limit inference").
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub enum TimeLimitInferenceRole {
+    /// Not used, because it has no `use_for_time_limit`.
+    #[default]
+    Unstated,
     /// Derived from its verdicts: a lower bound if TLE is not permitted, and an upper bound if only
     /// TLE is required.
-    #[default]
     ByVerdicts,
     /// Not used (`false`).
     No,
@@ -201,10 +214,19 @@ impl Expectation {
         self.requirements.iter().any(Requirement::bounds_from_below)
     }
 
+    /// Returns whether it may bound the time limit from below by runs that `other` does not use.
+    /// Both must have the same rules, except for their roles.
+    pub(crate) fn bounds_more_runs_than(&self, other: &Self) -> bool {
+        let uses_all = |rule: &Requirement| rule.scope.is_none() && rule.bounds_from_below();
+        let mut pairs = self.requirements.iter().zip(&other.requirements);
+        !other.requirements.iter().any(uses_all)
+            && pairs.any(|(own, other)| own.bounds_from_below() && !other.bounds_from_below())
+    }
+
     /// Returns whether some run must exceed the time limit.
     #[must_use]
     pub fn sets_time_limit_upper_bound(&self) -> bool {
-        self.requirements.iter().any(Requirement::bounds_from_above)
+        self.requirements.iter().any(Requirement::needs_timeout)
     }
 
     /// Returns the part of the expectation that can be checked while the time limit is being
@@ -215,7 +237,7 @@ impl Expectation {
             return self.clone();
         }
         let rules = self.requirements.iter().cloned();
-        let rules = rules.filter(|rule| !rule.bounds_from_above());
+        let rules = rules.filter(|rule| !rule.needs_timeout());
         let requirements = rules.map(|rule| Requirement {
             score: None,
             ..rule

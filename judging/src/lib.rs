@@ -28,6 +28,7 @@ pub mod invisible;
 pub mod json;
 pub mod judgements;
 pub mod legacy_reports;
+pub mod main_files;
 pub mod metadata;
 pub mod networks;
 pub mod one_line;

@@ -295,7 +295,8 @@ pub trait Sandbox: Send {
     ) -> BoxFuture<'a, Result<Vec<CollectedFile>, BackendError>>;
 
     /// Creates a directory with these files inside [`WORK_DIR`]. Runs start in it until the work
-    /// directory is emptied, which happens after the next run unless that run keeps it.
+    /// directory is emptied, which happens after the next run unless that run keeps it. Until then,
+    /// further calls add files to it, and a call without files empties it.
     ///
     /// Programs may write to the directory if `writable` is set, and can always write to
     /// [`WORK_DIR`] itself. Call this only when no run is unfinished.

@@ -66,8 +66,7 @@ fn substitute(source: &str, constants: &BTreeMap<String, String>) -> Result<Stri
     let source = judging::packages::constants::substitute(source.as_bytes(), constants);
     directory::check_expanded(&source)?;
     let constant = |it: &Captures<'_>| {
-        constants
-            .get(&it[1])
+        judging::packages::constants::value_of(&it[1], constants)
             .map_or(&it[0], |value| value)
             .to_owned()
     };

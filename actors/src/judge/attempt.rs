@@ -22,6 +22,7 @@ use super::evidence::{enforced_limits, limits_of};
 use super::function::Call;
 use super::judgement_runs::JudgementRuns;
 use super::jury;
+use super::main_file;
 use super::options::JudgingOptions;
 use super::prepared::{Prepared, Submitted};
 use super::program::Program;
@@ -168,14 +169,19 @@ impl<'a> Attempt<'a> {
             Some(source) => {
                 let what = "the static validator";
                 let sources = compile::sources_of(&self.job.submission);
-                let entry = artifact.manifest().entry.clone();
-                let entry = entry.or_else(|| sources.entry_point.clone());
-                let first = sources.files.first().map(|file| file.name.clone());
+                let started = artifact.manifest().entry.as_deref();
+                let first = sources.files.first().map(|file| file.name.as_str());
+                let name = started.or(sources.entry_point.as_deref()).or(first);
+                let name = name.unwrap_or_default().to_owned();
+                let sources = compile::included(env, package, sources, toolchain).await?;
                 Some(SourcesCheck {
                     program: jury::program(env, package, what, source, lease).await?,
                     language: toolchain.language().id.clone(),
-                    entry_point: entry.or(first).unwrap_or_default(),
-                    sources: compile::included(env, package, sources, toolchain).await?,
+                    entry_point: match package.revised.passes_main_file {
+                        true => main_file::path(toolchain.language(), &sources, started),
+                        false => name,
+                    },
+                    sources,
                 })
             }
         };

@@ -92,7 +92,10 @@ pub(super) async fn run(
         .get_or_open(package, index)
         .await;
     let files = files.map_err(AttemptError::Package)?;
-    let turn = Turn::first(testcase, &files);
+    let turn = Turn {
+        written: package.file_output.then(Arc::default),
+        ..Turn::first(testcase, &files)
+    };
     let mut validators = Validators::new(lease, &programs, false);
     let mut wrong = Vec::new();
     for (name, text) in WRONG_OUTPUTS {
@@ -100,13 +103,16 @@ pub(super) async fn run(
             .judge(&turn, &CapturedOutput::of_bytes(text.into()))
             .await;
         let tried = Tried::of(judged.map_err(AttemptError::Backend)?);
-        if kind.interactive && tried.points <= 0.0 {
+        if package.needs_solutions_for_trial() && tried.points <= 0.0 {
             return Ok(None);
         }
         wrong.push((name, tried));
     }
     let mut finding = if kind.interactive {
         let text = "the interactor accepts an empty output and nonsense";
+        Some(Finding::AcceptsWrongOutput(text.to_owned()))
+    } else if package.file_output {
+        let text = "the checker accepts a submission that writes no file";
         Some(Finding::AcceptsWrongOutput(text.to_owned()))
     } else {
         let answer = answer_of(&files).map_err(AttemptError::Package)?;

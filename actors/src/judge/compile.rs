@@ -169,7 +169,8 @@ pub(super) async fn jury_submission(
     submission: &JurySubmission,
     lease: &SlotLease,
 ) -> Result<(Arc<Toolchain>, Sources), JudgingFailure> {
-    let mut sources = jury::read(package, &submission.program)
+    let constants = package.constants_of_jury_submissions();
+    let mut sources = jury::read_with(constants, &submission.program)
         .await
         .map_err(AttemptError::Package)?;
     sources.entry_point.clone_from(&submission.entry_point);

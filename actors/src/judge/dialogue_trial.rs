@@ -1,5 +1,5 @@
-//! Tries the validators of an interactive, multi-pass or communication problem with the package's
-//! own solutions, because they need a program to talk to.
+//! Tries the validators of an interactive, multi-pass, communication or file-output problem with
+//! the package's own solutions, because they need what a running program does.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -7,8 +7,8 @@ use judging::packages::{ProblemPackage, ProgramSettings, ProgramSource};
 use sandboxes::languages::{Catalogue, Language, SourceFile, Sources};
 use sandboxes::sandbox::{Content, PlacedFile};
 
-use super::jury;
 use super::refused::is_also;
+use super::{jury, main_file};
 
 /// Extensions of source files that are only included in others, so that no language lists them.
 const HEADERS: [&str; 7] = ["h", "hh", "hpp", "hxx", "inc", "ipp", "tcc"];
@@ -32,7 +32,9 @@ pub(super) async fn apply(
         .retain(|own| added.beside.iter().all(|it| it.name != own.name));
     sources.beside.extend(added.beside);
     sources.options.extend(added.options);
-    sources.entry_point = added.entry_point.or(sources.entry_point);
+    let driver = main_file::driver(language, &added.files);
+    let driver = driver.filter(|_| package.revised.starts_drivers);
+    sources.entry_point = added.entry_point.or(driver).or(sources.entry_point);
     Ok(sources.with_includes(added.files))
 }
 

@@ -149,10 +149,10 @@ pub(super) async fn output_validators(
     }
     let mut programs = Vec::with_capacity(validators.len());
     // A validator's time is not the contestant's, so contests need not enable its fork. One with
-    // several passes keeps files, and so could not be repeated with a plain start.
+    // several passes or a submission's files could not be repeated with a plain start.
     let may_fork = env.fork_policy.allows_runs()
         && validators.len() == 1
-        && !(package.kind.interactive || package.kind.multi_pass);
+        && !(package.kind.interactive || package.kind.multi_pass || package.file_output);
     for source in validators {
         let mut validator = program(env, package, "the output validator", source, lease).await?;
         validator.program = validator.program.forking(may_fork, package.testcases.len());
@@ -309,7 +309,15 @@ pub fn locate_testlib(configured: Option<&Path>) -> Result<PathBuf, String> {
 /// Reads the sources of a package's program from disk and substitutes constants (2025-09,
 /// "Constants"). They are small and are read once per judgement.
 pub(super) async fn read(package: &ProblemPackage, source: &ProgramSource) -> io::Result<Sources> {
-    let constants = package.constants.clone();
+    read_with(&package.constants, source).await
+}
+
+/// Like [`read`], with these constants.
+pub(super) async fn read_with(
+    constants: &BTreeMap<String, String>,
+    source: &ProgramSource,
+) -> io::Result<Sources> {
+    let constants = constants.clone();
     let source = source.clone();
     supervision::blocking(move || read_now(&constants, &source)).await?
 }

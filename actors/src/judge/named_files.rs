@@ -17,9 +17,14 @@ use super::prepared::Prepared;
 use crate::sandbox::SandboxHandle;
 
 impl Prepared<'_> {
-    /// Whether the program uses a file instead of standard input or standard output.
+    /// Whether the program's input or output is in files of its working directory.
     pub(super) fn has_named_files(&self) -> bool {
-        self.package.input_file.is_some() || self.package.output_file.is_some()
+        self.package.input_file.is_some() || self.has_output_files()
+    }
+
+    /// Whether files that the program writes are judged.
+    pub(super) fn has_output_files(&self) -> bool {
+        self.package.output_file.is_some() || self.package.file_output
     }
 
     /// The input of a pass as a file for the working directory, if the problem names one.

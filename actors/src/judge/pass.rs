@@ -10,6 +10,7 @@ use judging::judgements::Attachment;
 use judging::packages::Testcase;
 use judging::rules::RunVerdict;
 use judging::validators::Decision;
+use sandboxes::sandbox::PlacedFile;
 
 use super::feedback::Feedback;
 use super::traces::Trace;
@@ -25,6 +26,8 @@ pub(super) struct Turn<'a> {
     /// The input of the submission and of its validators: the testcase's in the first pass, then
     /// what the validator wrote into `nextpass.in`.
     pub(super) input: Arc<File>,
+    /// The files that the submission has written in this pass, if its validators get them.
+    pub(super) written: Option<Arc<[PlacedFile]>>,
 }
 
 impl<'a> Turn<'a> {
@@ -35,6 +38,7 @@ impl<'a> Turn<'a> {
             files,
             number: 1,
             input: Arc::clone(&files.input),
+            written: None,
         }
     }
 }

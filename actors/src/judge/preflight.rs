@@ -214,7 +214,9 @@ async fn try_programs(
     }
     let finding = checker_trial::run(env, package, lease).await?;
     let outcome = match &finding {
-        None if package.has_dialogue() => dialogue_trial::run(env, package, lease).await?,
+        None if package.needs_solutions_for_trial() => {
+            dialogue_trial::run(env, package, lease).await?
+        }
         Some(Finding::RefusesPlaceholder(_)) => {
             dialogue_trial::try_accepted(env, package, lease).await?
         }

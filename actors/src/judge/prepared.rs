@@ -112,7 +112,7 @@ impl Prepared<'_> {
         };
         let reads_stdin = self.package.input_file.is_none();
         let stdin = reads_stdin.then(|| Arc::clone(&turn.input));
-        let keep_work = self.package.output_file.is_some();
+        let keep_work = self.has_output_files();
         let limits = self.enforced_for(turn.testcase);
         let mut run = program.run(&turn.testcase.args, stdin, limits, keep_work);
         run.starts_in_box = !self.package.allow_file_writing;
@@ -150,19 +150,25 @@ impl Prepared<'_> {
         sandbox: &mut SandboxHandle,
         turn: &Turn<'_>,
     ) -> Result<(), RunError> {
-        let testcase = turn.testcase;
-        let beside = self.beside();
-        if testcase.files.is_empty() && beside.is_empty() && !self.has_named_files() {
+        if turn.testcase.files.is_empty() && self.beside().is_empty() && !self.has_named_files() {
             return Ok(());
         }
+        let files = self.given_files(turn).await?;
+        let writable = self.package.allow_file_writing || self.has_output_files();
+        Ok(sandbox.populate_dir(files, writable).await?)
+    }
+
+    /// Returns the files that a run finds in its working directory.
+    pub(super) async fn given_files(&self, turn: &Turn<'_>) -> Result<Vec<PlacedFile>, RunError> {
+        let testcase = turn.testcase;
+        let beside = self.beside();
         let files = input_files(testcase).await;
         let mut files = files.map_err(|error| RunError::Attempt(AttemptError::Package(error)))?;
         let given = |own: &&PlacedFile| testcase.files.iter().any(|(path, _)| *path == own.path);
         files.extend(beside.iter().filter(|own| !given(own)).cloned());
         files.retain(|file| !self.package.is_io_file_path(&file.path));
         files.extend(self.input_file(turn));
-        let writable = self.package.allow_file_writing || self.package.output_file.is_some();
-        Ok(sandbox.populate_dir(files, writable).await?)
+        Ok(files)
     }
 
     /// Returns the verdict of a failed run, or `None` if the run succeeded.

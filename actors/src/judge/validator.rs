@@ -24,6 +24,7 @@ use super::jury::JuryProgram;
 use super::pass::Turn;
 use super::repeats::run_jury_program;
 use super::traces::Trace;
+use super::written_files::give_to_validator;
 use crate::pool::SlotLease;
 use crate::sandbox::SandboxHandle;
 
@@ -237,6 +238,9 @@ impl<'a> Validators<'a> {
         sandbox.place(calling.testcase_files(turn)).await?;
         if turn.number == 1 {
             sandbox.reset_work(&[FEEDBACK]).await?;
+        }
+        if let Some(written) = &turn.written {
+            give_to_validator(sandbox, written, &calling.data).await?;
         }
         let run = Run {
             starts_in_box: !calling.data.is_empty(),

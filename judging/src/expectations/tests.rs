@@ -235,7 +235,7 @@ fn expected_results_annotations_constrain_the_final_verdict() {
 }
 
 #[test]
-fn submissions_yaml_adds_requirements_and_replaces_those_of_a_directory() {
+fn submissions_yaml_adds_requirements_and_in_a_draft_replaces_those_of_a_directory() {
     let with = |submission: &str, yaml: &str| {
         package(
             NEWER,
@@ -265,9 +265,14 @@ fn submissions_yaml_adds_requirements_and_replaces_those_of_a_directory() {
         measured.check_report(&groups, &report(&groups, letters, None)) == ExpectationResult::Yes
     };
     assert!(keeps("AAAA") && !keeps("AWAA"));
-    let replaced = with(
+    let weaker = "time_limit_exceeded:\n  permitted: [AC, WA, TLE]\n";
+    let kept = with("time_limit_exceeded/a.py", weaker);
+    check(&kept, &[("AATT", "kept"), ("AWT.", "broken")]);
+    let replaced = package(
+        "problem_format_version: 2023-07-draft\nname: x\n",
+        true,
         "time_limit_exceeded/a.py",
-        "time_limit_exceeded:\n  permitted: [AC, WA, TLE]\n",
+        &[("submissions/submissions.yaml", weaker)],
     );
     check(
         &replaced,

@@ -1,5 +1,5 @@
-//! Constants (2025-09, "Constants"). In validators, included files, jury submissions and group
-//! settings, `{{name}}` is replaced by the value of `name` in `problem.yaml`.
+//! Constants (2025-09, "Constants"). In validators, included files and group settings, `{{name}}`
+//! is replaced by the value of `name` in `problem.yaml`.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -26,7 +26,7 @@ pub fn substitute<'t>(text: &'t [u8], constants: &BTreeMap<String, String>) -> C
         let value = std::str::from_utf8(&text[at + 2..end])
             .ok()
             .filter(|_| text[end..].starts_with(b"}}"))
-            .and_then(|name| constants.get(name))
+            .and_then(|name| value_of(name, constants))
             .filter(|value| replaced.len() + value.len() <= copied + MAX_GROWTH);
         match value {
             Some(value) => {
@@ -43,6 +43,13 @@ pub fn substitute<'t>(text: &'t [u8], constants: &BTreeMap<String, String>) -> C
     }
     replaced.extend_from_slice(&text[copied..]);
     Cow::Owned(replaced)
+}
+
+/// Returns the text of `name` or `name.variant`. Every constant has the variant `value`.
+#[must_use]
+pub fn value_of<'c>(name: &str, constants: &'c BTreeMap<String, String>) -> Option<&'c String> {
+    let plain = || constants.get(name.strip_suffix(".value")?);
+    constants.get(name).or_else(plain)
 }
 
 /// Returns whether `name` is a valid constant name: `[a-zA-Z_][a-zA-Z0-9_]*`.

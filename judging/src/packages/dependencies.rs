@@ -29,7 +29,8 @@ impl ProblemPackage {
         let programs = interactors.chain(included).map(|it| it.hash);
         let tests = (self.data_hash, Vec::from_iter(arguments), &self.constants);
         let solutions = (BTreeSet::from_iter(accepted), &self.compiler_args);
-        Some(self.hash_of((inference, tests, solutions, Vec::from_iter(programs))))
+        let hash = self.hash_of((inference, tests, solutions, Vec::from_iter(programs)));
+        Some(self.with_revised_timing(hash))
     }
 
     /// Returns a hash of the programs that judge and of the tests that they get, including what
@@ -46,16 +47,23 @@ impl ProblemPackage {
         let calls = calls.map(|it| (&it.validator_flags, &it.validator));
         let tests = (self.data_hash, Vec::from_iter(calls), &self.constants);
         let kind = (self.kind, &self.communication, &self.function);
-        let solutions = self.submissions.iter().filter(|_| self.has_dialogue());
+        let solutions = self
+            .submissions
+            .iter()
+            .filter(|_| self.needs_solutions_for_trial());
         let solutions = solutions.map(|it| (it.program.hash, &it.expectation));
         let programs = (Vec::from_iter(programs), Vec::from_iter(solutions));
-        self.hash_of((programs, tests, kind, self.timing_hash()))
+        self.with_revised_judging(self.hash_of((programs, tests, kind, self.timing_hash())))
     }
 
-    /// Returns whether its validators talk to a submission, so that a trial needs its solutions.
+    /// Returns whether its validators talk to a submission or read its files, so that a trial needs
+    /// its solutions.
     #[must_use]
-    pub fn has_dialogue(&self) -> bool {
-        self.kind.interactive || self.kind.multi_pass || self.communication.is_some()
+    pub fn needs_solutions_for_trial(&self) -> bool {
+        self.kind.interactive
+            || self.kind.multi_pass
+            || self.communication.is_some()
+            || self.file_output
     }
 
     fn validators(&self) -> &[ProgramSource] {

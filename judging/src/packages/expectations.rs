@@ -4,9 +4,10 @@
 use std::io::Read;
 
 use super::lint_rules::LintRule;
+use super::metadata::RulesText;
 use super::package::ProgramSource;
 use super::package::{Format, ProblemKind};
-use super::submissions_yaml::Entries;
+use super::submissions_yaml::{Entries, Partial};
 use super::tree::PackageTree;
 use crate::expectations::{Expectation, ExpectedScore, Requirement, TimeLimitInferenceRole};
 use crate::verdicts::Verdict::{self, Ac, Ce, Mle, Ole, Rte, Tle, Wa};
@@ -14,11 +15,20 @@ use crate::verdicts::Verdict::{self, Ac, Ce, Mle, Ole, Rte, Tle, Wa};
 /// Bytes of a source that are searched for an annotation.
 const SEARCHED: u64 = 256 << 10;
 
+/// What a package's settings mean for the expectations of its submissions.
+#[derive(Clone, Copy)]
+pub(super) struct JuryRules {
+    pub(super) format: Format,
+    pub(super) text: RulesText,
+    pub(super) kind: ProblemKind,
+    /// Whether the time limit is measured from them.
+    pub(super) infers_time_limit: bool,
+}
+
 /// The location of a submission in its package.
 pub(super) struct Place<'a> {
     pub(super) directory: &'a str,
-    pub(super) format: Format,
-    pub(super) kind: ProblemKind,
+    pub(super) rules: JuryRules,
     pub(super) entries: &'a Entries,
 }
 
@@ -38,7 +48,7 @@ pub(super) fn of(
         "time_limit_exceeded",
         "run_time_error",
     ];
-    let mut expectation = of_directory(place.directory, place.format, place.kind);
+    let mut expectation = of_directory(place.directory, place.rules.format, place.rules.kind);
     if !OFFICIAL.contains(&place.directory)
         && let Some(annotated) = annotation(tree, name, program)
     {
@@ -50,11 +60,14 @@ pub(super) fn of(
     let mut listed = Vec::new();
     for entry in place.entries.matching(name) {
         let from = entry.glob.text();
-        let replaces = entry.glob.is_literal() && from.trim_matches('/') == place.directory;
+        let names_directory = entry.glob.is_literal() && from.trim_matches('/') == place.directory;
         for partial in &entry.requirements {
             let default = match default_requirement(place.directory, Format::V2025_09) {
-                Some(default) if replaces && partial.scope.is_none() => {
-                    // "Keys that are not specified are inherited from the default configuration."
+                Some(default)
+                    if names_directory
+                        && partial.scope.is_none()
+                        && replaces(tree, place, partial, &default) =>
+                {
                     expectation = None;
                     default
                 }
@@ -73,10 +86,47 @@ pub(super) fn of(
         }
         expectation.requirements.extend(listed);
     }
-    expectation
+    expectation.map(|it| with_time_limit_roles(tree, place.rules, it))
 }
 
-/// The default requirements of a directory (2025-09, "Default directories"; legacy, "Example
+/// Returns whether an entry with the name of a directory takes the place of its `default`
+/// requirement, from which it inherits the other keys. In the latest revision the default always
+/// applies (2025-09, "Predefined directories"), so only a stricter entry can take its place.
+fn replaces(tree: &PackageTree, place: &Place<'_>, entry: &Partial, default: &Requirement) -> bool {
+    let allows_more = |listed: &Option<Vec<Verdict>>, default: &[Verdict]| {
+        !default.is_empty() && listed.iter().flatten().any(|it| !default.contains(it))
+    };
+    let is_weaker = allows_more(&entry.permitted, &default.permitted)
+        || allows_more(&entry.required, &default.required);
+    if !is_weaker || place.rules.text == RulesText::Earlier || !tree.is_revised() {
+        return true;
+    }
+    let directory = place.directory;
+    let message = format!(
+        "cannot allow other verdicts in {directory}; move such submissions to a new directory"
+    );
+    let path = std::path::Path::new("submissions/submissions.yaml");
+    tree.warn(path, LintRule::Value, message);
+    false
+}
+
+/// Before the latest revision, a rule without `use_for_time_limit` bounds the time limit by its
+/// verdicts. Since then it does not (2025-09, "Time limit inference").
+fn with_time_limit_roles(tree: &PackageTree, rules: JuryRules, stated: Expectation) -> Expectation {
+    let mut implied = stated.clone();
+    for rule in &mut implied.requirements {
+        if rule.time_limit == TimeLimitInferenceRole::Unstated {
+            rule.time_limit = TimeLimitInferenceRole::ByVerdicts;
+        }
+    }
+    let changes_limit = rules.infers_time_limit && implied.bounds_more_runs_than(&stated);
+    match rules.text == RulesText::Earlier || changes_limit && !tree.is_revised() {
+        true => implied,
+        false => stated,
+    }
+}
+
+/// The default requirements of a directory (2025-09, "Predefined directories"; legacy, "Example
 /// Submissions").
 fn default_requirement(directory: &str, format: Format) -> Option<Requirement> {
     let legacy = format.is_legacy();
@@ -93,7 +143,8 @@ fn default_requirement(directory: &str, format: Format) -> Option<Requirement> {
     };
     // In legacy packages, only accepted submissions are used to infer the time limit.
     let time_limit = match (legacy, directory) {
-        (false, _) | (true, "accepted") => TimeLimitInferenceRole::ByVerdicts,
+        (_, "accepted") | (false, "time_limit_exceeded") => TimeLimitInferenceRole::ByVerdicts,
+        (false, _) => TimeLimitInferenceRole::Unstated,
         (true, _) => TimeLimitInferenceRole::No,
     };
     Some(Requirement {
@@ -368,8 +419,8 @@ mod tests {
             ("wrong_answer", old, (false, false, false)),
             ("time_limit_exceeded", old, (false, false, false)),
             ("accepted", new, (true, false, true)),
-            ("wrong_answer", new, (true, false, true)),
-            ("run_time_error", new, (true, false, true)),
+            ("wrong_answer", new, (false, false, false)),
+            ("run_time_error", new, (false, false, false)),
             ("time_limit_exceeded", new, (false, true, false)),
             ("brute_force", new, (false, false, false)),
             ("rejected", new, (false, false, false)),

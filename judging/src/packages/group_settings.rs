@@ -22,6 +22,7 @@ use super::metadata::range;
 use super::newer_groups;
 use super::package::InputValidatorArgs;
 use super::run_limits::TestcaseLimits;
+use super::score_modes::{self, ScoreFileMode};
 use super::tree::{Dir, File};
 
 /// The effective settings of a group.
@@ -37,6 +38,7 @@ pub(super) struct Settings {
     pub(super) args: Vec<String>,
     pub(super) hint: Option<String>,
     pub(super) limits: TestcaseLimits,
+    pub(super) score_mode: Option<ScoreFileMode>,
 }
 
 impl Settings {
@@ -56,6 +58,7 @@ impl Settings {
             args: Vec::new(),
             hint: None,
             limits: TestcaseLimits::default(),
+            score_mode: None,
         };
         if context.legacy_groups {
             root.read_legacy(context, data)?;
@@ -86,9 +89,11 @@ impl Settings {
             full_feedback: self.config.full_feedback || name == "sample",
             ..newer_groups::defaults(context, name)
         };
+        own.score_mode = None;
         if let Some(fields) = newer_file(context, dir)? {
             own.read_testcase(context, &fields)?;
             newer_groups::read(context, &fields, name, &mut own.config)?;
+            own.score_mode = score_modes::read(context, &fields, name, &own.config)?;
             fields.warn_unknown();
         }
         Ok(own)
@@ -179,8 +184,8 @@ impl Settings {
     }
 
     /// Reads flags as text, or as a map with the name of the only validator to run and its flags.
-    /// The legacy specification describes plain text as a validator name, but gives the validator's
-    /// flags as its default. Text is therefore treated as a name only if such a validator exists.
+    /// Before its latest revision, the legacy specification described plain text as a validator's
+    /// name. Such a name still chooses among several validators.
     fn read_validator_flags(
         &mut self,
         context: &Context<'_>,
@@ -189,6 +194,10 @@ impl Settings {
     ) -> Result<(), PackageError> {
         let validators = context.validators.as_ref();
         let known = |name: &str| validators.is_some_and(|names| names.contains(name));
+        let has_choice = |name: &str| {
+            let mut names = validators.into_iter().flatten();
+            names.any(|other| other.split('.').next() != name.split('.').next())
+        };
         if let Some(Value::Object(_)) = fields.value(key) {
             let Some(map) = fields.map(key)? else {
                 return Ok(());
@@ -198,7 +207,9 @@ impl Settings {
             map.warn_unknown();
         } else if let Some(words) = fields.arguments(key)? {
             (self.validator, self.flags) = match &words[..] {
-                [name] if known(name) => (Some(name.clone()), Vec::new()),
+                [name] if known(name) && (has_choice(name) || !fields.is_revised()) => {
+                    (Some(name.clone()), Vec::new())
+                }
                 _ => (None, words),
             };
         }

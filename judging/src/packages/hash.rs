@@ -119,9 +119,9 @@ impl ProblemPackage {
         // The default adds nothing, so that gateways that do not know the key get the same hash.
         let queues = self.priority_queue_version.filter(|it| *it == 5);
         let rounding = (self.rounded_answers == Some(true)).then_some(1);
-        encoded.map_or(self.hash, |it| {
+        self.with_revised_judging(encoded.map_or(self.hash, |it| {
             ContentHash::of(&[&it, queues.as_slice(), rounding.as_slice()].concat())
-        })
+        }))
     }
 }
 

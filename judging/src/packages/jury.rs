@@ -4,15 +4,15 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use super::error::PackageError;
-use super::expectations::{self, Place};
+use super::expectations::{self, JuryRules, Place};
 use super::lint_rules::LintRule;
 use super::package::JurySubmission;
 use super::package::ProgramSource;
 use super::package::{ProblemKind, ProblemPackage};
 use super::programs::{self};
+use super::submissions_json;
 use super::submissions_yaml::{Details, Entries};
 use super::tree::{Entry, PackageTree};
-use super::{Format, submissions_json};
 
 /// Extensions of files that may appear next to submissions but are not submissions.
 const NO_SUBMISSIONS: &str =
@@ -25,15 +25,14 @@ const MAX_COMPARISONS: usize = 10_000_000;
 /// Every `submissions/<directory>/<file or directory>` (legacy and 2025-09, "Example submissions").
 pub(super) fn read(
     tree: &PackageTree,
-    format: Format,
-    kind: ProblemKind,
+    rules: JuryRules,
 ) -> Result<Vec<JurySubmission>, PackageError> {
     let mut submissions = Vec::new();
     let Some(dir) = tree.find_dir(&tree.root_dir(), "submissions")? else {
         tree.warn(Path::new("submissions"), LintRule::Missing, "is missing");
         return Ok(submissions);
     };
-    let entries = Entries::read(tree, &dir, format)?;
+    let entries = Entries::read(tree, &dir, rules.format)?;
     let details = submissions_json::read(tree, &dir)?;
     let patterns = entries.pattern_count();
     let mut comparisons = 0;
@@ -50,8 +49,7 @@ pub(super) fn read(
         };
         let place = Place {
             directory: &directory,
-            format,
-            kind,
+            rules,
             entries: &entries,
         };
         let listed = tree.list(&below)?;
@@ -62,7 +60,7 @@ pub(super) fn read(
         }
         for entry in listed {
             let name = entry.name().to_owned();
-            let Some(program) = program(tree, entry, kind)? else {
+            let Some(program) = program(tree, entry, rules.kind)? else {
                 tree.warn(
                     &below.path.join(&name),
                     LintRule::NoProgram,

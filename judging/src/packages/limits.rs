@@ -76,7 +76,7 @@ pub(super) fn derive_output_limit(package: &mut ProblemPackage) {
     let testcases = || package.testcases.iter();
     let answer_bytes = testcases().map(|it| it.answer_bytes).max().unwrap_or(0);
     let mut bytes = output_mib_for_answer(answer_bytes).saturating_mul(1 << 20);
-    if package.output_file.is_some() {
+    if package.output_file.is_some() || package.file_output {
         let inputs = testcases().filter(|_| package.input_file.is_some());
         let input_bytes = inputs.map(|it| it.input_bytes).max().unwrap_or(0);
         bytes = bytes.min(MAX_IO_FILES_BYTES.saturating_sub(input_bytes));

@@ -7,18 +7,21 @@ use super::contents::KnownFiles;
 use super::context::Context;
 use super::error::PackageError;
 use super::exceptions::Exceptions;
+use super::expectations::JuryRules;
 use super::groups::Grader;
 use super::ini::Ini;
 use super::lint_rules::LintRule;
-use super::metadata::{self, Metadata};
+use super::metadata::{self, Metadata, RulesText};
 use super::package::ProgramSource;
 use super::package::{OutputValidation, ProblemPackage};
 use super::programs::{self};
+use super::revised_rules::{self, RevisedRules};
 use super::testdata::{self, parse_flags};
 use super::time_limits::{TimeLimit, TimeLimitSource, parse_seconds};
 use super::tree::{AllowedDeviations, Dir, Entry, PackageTree};
 use super::{
-    communication, function, hash, jury, named_files, program_settings, scoring, statements,
+    communication, file_output, function, hash, jury, named_files, program_settings, score_modes,
+    scoring, statements,
 };
 use crate::ids::ProblemId;
 use crate::one_line;
@@ -75,6 +78,13 @@ pub(super) fn load_knowing(
         .any(|group| matches!(group.config.grader, Grader::Custom { .. }));
     let statements = statements::read(&tree)?;
     let (input_validators, unsupported_input_validators) = programs::read_input_validators(&tree)?;
+    let jury_rules = JuryRules {
+        format: metadata.format,
+        text: metadata.rules_text(),
+        kind: metadata.kind,
+        infers_time_limit: matches!(time_limit, TimeLimit::Infer(_))
+            && !metadata.kind.submit_answer,
+    };
     let hashes = hash::package(&tree, known)?;
     let mut package = ProblemPackage {
         id: ProblemId(tree.name.clone()),
@@ -85,6 +95,7 @@ pub(super) fn load_knowing(
         known_files: hashes.files.into(),
         exceptions,
         depends_on_revision: false,
+        revised: RevisedRules::default(),
         root: tree.root().to_owned(),
         format: metadata.format,
         kind: metadata.kind,
@@ -104,11 +115,12 @@ pub(super) fn load_knowing(
         unsupported_input_validators,
         includes: programs::read_includes(&tree)?,
         compiler_args: metadata.compiler_args,
-        submissions: jury::read(&tree, metadata.format, metadata.kind)?,
+        submissions: jury::read(&tree, jury_rules)?,
         statements,
         languages: metadata.languages,
         constants: metadata.constants,
         allow_file_writing: metadata.allow_file_writing,
+        file_output: metadata.file_output,
         fork_server: metadata.fork_server,
         priority_queue_version: metadata.priority_queue_version,
         rounded_answers: metadata.rounded_answers,
@@ -126,7 +138,7 @@ pub(super) fn load_knowing(
     for title in package.names.values_mut().chain([&mut package.name]) {
         clean_title(&tree, title);
     }
-    complete(tree, package, metadata.is_extended)
+    complete(tree, package, metadata.is_extended, jury_rules.text)
 }
 
 /// Puts a title on one line. It cannot change a verdict, so the package is not refused.
@@ -145,11 +157,15 @@ fn complete(
     tree: PackageTree,
     mut package: ProblemPackage,
     is_extended: bool,
+    text: RulesText,
 ) -> Result<ProblemPackage, PackageError> {
     communication::declare_manager(&tree, &mut package)?;
     super::limits::derive_output_limit(&mut package);
     program_settings::check(&tree, &package, is_extended)?;
     named_files::check(&tree, &package)?;
+    file_output::check(&tree, &package)?;
+    score_modes::exempt_default_validator(&tree, &mut package)?;
+    revised_rules::apply(&tree, &mut package, text)?;
     Ok(with_findings(tree, package))
 }
 

@@ -43,6 +43,7 @@ pub(super) struct Metadata {
     pub(super) languages: Option<Vec<String>>,
     pub(super) constants: BTreeMap<String, String>,
     pub(super) allow_file_writing: bool,
+    pub(super) file_output: bool,
     pub(super) fork_server: bool,
     pub(super) priority_queue_version: Option<u8>,
     pub(super) rounded_answers: Option<bool>,
@@ -52,6 +53,24 @@ pub(super) struct Metadata {
     pub(super) is_extended: bool,
     pub(super) language_factors: BTreeMap<String, LimitFactors>,
     pub(super) about: DescriptiveMetadata,
+}
+
+/// The text of the format that has the rules for a package's jury submissions.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum RulesText {
+    /// 2025-09, in the revision that reads the package.
+    Published,
+    /// A draft of 2025-09, or a legacy format. The revisions have not changed these rules.
+    Earlier,
+}
+
+impl Metadata {
+    pub(super) fn rules_text(&self) -> RulesText {
+        match self.format.is_legacy() || self.is_draft {
+            true => RulesText::Earlier,
+            false => RulesText::Published,
+        }
+    }
 }
 
 /// Group settings that packages older than `legacy` keep under `grading` in `problem.yaml`. They
@@ -81,6 +100,8 @@ pub(super) fn read(tree: &PackageTree, file: Option<&File>) -> Result<Metadata, 
     let is_extended = extended::is_declared(&fields)?;
     let (name, names) = names(&fields);
     let mut kind = kind(&fields, format)?;
+    let types = fields.choices("type")?.unwrap_or_default();
+    let file_output = types.iter().any(|word| word == "file-output");
     let custom_validation = validation(&fields, format, &mut kind)?;
     let communication = Communication::read(&fields, &mut kind)?;
     let overrides = grading(&fields, &mut kind)?;
@@ -125,7 +146,9 @@ pub(super) fn read(tree: &PackageTree, file: Option<&File>) -> Result<Metadata, 
                 .is_none_or(|version| version.trim() != "2025-09"),
         // The legacy formats do not forbid it.
         allow_file_writing: format.is_legacy()
-            || fields.flag("allow_file_writing")?.unwrap_or(false),
+            || fields.flag("allow_file_writing")?.unwrap_or(false)
+            || file_output,
+        file_output,
         fork_server: fields.flag("fork_server")?.unwrap_or(false),
         priority_queue_version: super::function::queue_version(&fields)?,
         rounded_answers: fields.flag(super::ROUNDED_ANSWERS_KEY)?,
@@ -191,7 +214,7 @@ fn kind(fields: &Fields<'_>, format: Format) -> Result<ProblemKind, PackageError
     }
     for word in &types {
         match word.as_str() {
-            "pass-fail" => {}
+            "pass-fail" | "file-output" => {}
             "scoring" => kind.scoring = true,
             "multi-pass" => kind.multi_pass = true,
             "interactive" => kind.interactive = true,
@@ -199,7 +222,8 @@ fn kind(fields: &Fields<'_>, format: Format) -> Result<ProblemKind, PackageError
             _ => {
                 return Err(fields.wrong(
                     "type",
-                    "one or more of pass-fail, scoring, multi-pass, interactive, submit-answer",
+                    "one or more of pass-fail, scoring, multi-pass, interactive, file-output, \
+                     submit-answer",
                 ));
             }
         }
@@ -360,8 +384,8 @@ pub(super) fn range(fields: &Fields<'_>) -> Result<(f64, f64), PackageError> {
     }
 }
 
-/// Reads the constants. BAPCtools also allows variants, as in `{value: 5, WORD: five}`, which are
-/// referenced as `{{n.WORD}}`.
+/// Reads the constants. One may have variants, as in `{value: 5, word: five}`, which are referenced
+/// as `{{n.word}}`.
 fn constants(fields: &Fields<'_>) -> Result<BTreeMap<String, String>, PackageError> {
     let wrong = || fields.wrong("constants", "a map of strings and numbers");
     let mut constants = BTreeMap::new();
@@ -379,12 +403,10 @@ fn constants(fields: &Fields<'_>) -> Result<BTreeMap<String, String>, PackageErr
         }
         match value {
             Value::Object(variants) => {
-                fields.warn(
-                    LintRule::OtherFormat,
-                    &format!(
-                        "the constant \"{name}\" is a map, but the format expects a single value"
-                    ),
-                );
+                if !variants.contains_key("value") {
+                    let message = format!("the constant \"{name}\" has variants, but no value");
+                    fields.warn(LintRule::Value, &message);
+                }
                 for (variant, value) in variants {
                     let value = yaml::scalar_as_string(value).ok_or_else(wrong)?;
                     if variant == "value" {
@@ -394,10 +416,8 @@ fn constants(fields: &Fields<'_>) -> Result<BTreeMap<String, String>, PackageErr
                 }
             }
             value => {
-                constants.insert(
-                    name.clone(),
-                    yaml::scalar_as_string(value).ok_or_else(wrong)?,
-                );
+                let value = yaml::scalar_as_string(value).ok_or_else(wrong)?;
+                constants.insert(name.clone(), value);
             }
         }
     }

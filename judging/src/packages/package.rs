@@ -15,7 +15,9 @@ use super::error::PackageWarning;
 use super::exceptions::Exceptions;
 use super::groups::TestGroup;
 use super::program_settings::ProgramSettings;
+use super::revised_rules::RevisedRules;
 use super::run_limits::{LimitFactors, TestcaseLimits};
+use super::score_modes::ScoreFileMode;
 use super::scoring::Scoring;
 use super::time_limits::TimeLimit;
 use super::tree::AllowedDeviations;
@@ -48,6 +50,8 @@ pub struct ProblemPackage {
     pub exceptions: Exceptions,
     /// Whether it has something that the revisions of the format read differently.
     pub depends_on_revision: bool,
+    /// The rules of the latest revision that apply to it.
+    pub revised: RevisedRules,
     /// The absolute path of its directory.
     pub root: PathBuf,
     /// The version of the package format.
@@ -95,13 +99,16 @@ pub struct ProblemPackage {
     pub statements: Vec<Statement>,
     /// Language codes submissions may use; `None` for all.
     pub languages: Option<Vec<String>>,
-    /// Values of `{{name}}` in validators, included files, jury submissions and group settings
-    /// (2025-09, "Constants"), for use with [`super::constants::substitute`]. Empty in the legacy
-    /// formats, which have no constants.
+    /// Values of `{{name}}` in validators, included files and group settings (2025-09,
+    /// "Constants"), for use with [`super::constants::substitute`]. Empty in the legacy formats,
+    /// which have no constants.
     pub constants: BTreeMap<String, String>,
-    /// Whether submissions may write files into their working directory (2025-09
-    /// `allow_file_writing`, default false; the legacy formats forbid nothing).
+    /// Whether submissions may write files into their working directory. In 2025-09 that needs
+    /// `allow_file_writing` or the type `file-output`. The legacy formats forbid nothing.
     pub allow_file_writing: bool,
+    /// Whether the output validator gets the files that a submission writes (the type
+    /// `file-output`). It is not in [`ProblemKind`], whose layout is stored.
+    pub file_output: bool,
     /// Whether Python starts once for a submission and forks for each testcase.
     pub fork_server: bool,
     /// The version of JavaScript's priority queues in a function problem, if it has chosen one.
@@ -320,6 +327,8 @@ pub struct Testcase {
     pub args: Vec<String>,
     /// Input files for the working directory (2025-09 `.files`): name and absolute path.
     pub files: Vec<(String, PathBuf)>,
+    /// The score file that its validators must write, if its group has `score_mode`.
+    pub score_mode: Option<ScoreFileMode>,
     /// Its own time and memory limits.
     pub limits: TestcaseLimits,
     /// Index of its group in [`ProblemPackage::groups`].

@@ -94,16 +94,16 @@ pub(super) struct Entries {
 /// Keys of an entry; any other is a glob of testcases.
 const KEYS: [&str; 11] = [
     "language",
-    "entrypoint",
-    // The names that newer tools use for `entrypoint` and `message`.
     "main_file",
     "judge_message",
+    // The earlier names of these two keys.
+    "entrypoint",
+    "message",
     "authors",
     "model_solution",
     "permitted",
     "required",
     "score",
-    "message",
     "use_for_time_limit",
 ];
 

@@ -12,6 +12,8 @@ use super::lint_rules::LintRule;
 use super::metadata::Metadata;
 use super::package::{Format, InputValidatorArgs, Testcase};
 use super::run_limits::TestcaseLimits;
+use super::score_modes::ScoreFileMode;
+use super::scoring::SCORING_FILE;
 use super::tree::{Dir, Entry, File, PackageTree};
 use crate::validation::{FlagError, Flags};
 
@@ -27,6 +29,7 @@ pub(super) fn read(context: &Context<'_>) -> Result<(Vec<TestGroup>, Vec<Testcas
         context,
         groups: Vec::new(),
         testcases: Vec::new(),
+        has_plain_directories: false,
     };
     let no_testcases = |misnamed| PackageError::NoTestcases {
         path: tree.display_path(Path::new("data")),
@@ -36,6 +39,7 @@ pub(super) fn read(context: &Context<'_>) -> Result<(Vec<TestGroup>, Vec<Testcas
     let dir = tree
         .find_dir(&tree.root_dir(), "data")?
         .ok_or_else(|| no_testcases(None))?;
+    data.has_plain_directories = has_plain_directories(context, &dir)?;
     let root = Settings::root(context, &dir)?;
     data.group("", None, &root);
     for name in ["sample", "secret"] {
@@ -79,10 +83,36 @@ pub(super) fn read(context: &Context<'_>) -> Result<(Vec<TestGroup>, Vec<Testcas
     Ok((data.groups, data.testcases))
 }
 
+/// Returns whether the subdirectories of `secret` only sort the testcases of a scoring problem. They
+/// do if none has settings (2025-09, "Test data groups").
+fn has_plain_directories(context: &Context<'_>, data: &Dir) -> Result<bool, PackageError> {
+    let tree = context.tree;
+    let has_scored_groups = context.metadata.kind.scoring
+        && !context.legacy_groups
+        && tree.find_file(&tree.root_dir(), SCORING_FILE)?.is_none();
+    if !has_scored_groups {
+        return Ok(false);
+    }
+    let Some(secret) = tree.find_dir(data, "secret")? else {
+        return Ok(false);
+    };
+    for entry in tree.list(&secret)? {
+        for name in ["test_group.yaml", "testdata.yaml"] {
+            if let Entry::Dir(_, dir) = &entry
+                && tree.find_file(dir, name)?.is_some()
+            {
+                return Ok(false);
+            }
+        }
+    }
+    Ok(true)
+}
+
 struct Data<'a> {
     context: &'a Context<'a>,
     groups: Vec<TestGroup>,
     testcases: Vec<Testcase>,
+    has_plain_directories: bool,
 }
 
 /// An item of a group. Items are sorted by base name.
@@ -117,13 +147,14 @@ impl Data<'_> {
         let entries = tree.list(dir)?;
         // In 2025-09, only `sample`, `secret` and the direct subdirectories of `secret` are groups.
         // Deeper directories belong to the enclosing group.
-        let deeper = if name.starts_with("secret/") { 2 } else { 1 };
+        let may_be_group = name.starts_with("secret/") && !self.has_plain_directories;
+        let deeper = if may_be_group { 2 } else { 1 };
         let is_group = self.context.legacy_groups || name.matches('/').count() < deeper;
         let (group, settings) = if is_group {
             let settings = above.below(self.context, dir, name)?;
             let group = self.group(name, Some(parent), &settings);
             if let Some(validation) = &settings.config.static_validation {
-                self.static_validation(name, group, validation);
+                self.static_validation(name, group, validation, settings.score_mode);
             }
             (group, settings)
         } else {
@@ -205,6 +236,7 @@ impl Data<'_> {
             input_validator_args: own.input_validator_args,
             full_feedback: own.config.full_feedback,
             hint: own.hint,
+            score_mode: own.score_mode,
             limits: own.limits,
             args: own.args,
             files: match find(entries, base, "files") {
@@ -218,7 +250,13 @@ impl Data<'_> {
     }
 
     /// The static validation test case of a group: it has no files and comes first.
-    fn static_validation(&mut self, name: &str, group: usize, validation: &StaticValidation) {
+    fn static_validation(
+        &mut self,
+        name: &str,
+        group: usize,
+        validation: &StaticValidation,
+        score_mode: Option<ScoreFileMode>,
+    ) {
         let index = self.testcases.len();
         let nothing = Path::new("/dev/null");
         self.testcases.push(Testcase {
@@ -235,6 +273,7 @@ impl Data<'_> {
             input_validator_args: InputValidatorArgs::default(),
             full_feedback: false,
             hint: None,
+            score_mode,
             limits: TestcaseLimits::default(),
             args: Vec::new(),
             files: Vec::new(),

@@ -441,4 +441,5 @@ mod function;
 mod growth;
 mod named_files;
 mod names;
+mod revisions;
 mod scoring;

@@ -31,9 +31,13 @@ impl Worker<'_> {
         let is_restricted = self.jail.access().is_some();
         let in_box = (self.shares_user || is_restricted) && !writable;
         let parent = if in_box { &self.place } else { work };
-        // Later calls add files to the existing directory.
-        if self.here.is_none() {
-            files::make_directories(parent, &[HERE.to_owned()], owner)?;
+        // Later calls add files to the existing directory, or empty it if they have none.
+        match &self.here {
+            None => files::make_directories(parent, &[HERE.to_owned()], owner)?,
+            Some(here) if files.is_empty() => {
+                files::remove_all(here.as_raw_fd()).step("empty a directory")?;
+            }
+            Some(_) => {}
         }
         let name = sys::c(HERE).step("name a directory")?;
         let flags = libc::O_RDONLY | libc::O_DIRECTORY;

@@ -63,8 +63,8 @@ fn named(language: &Language, sources: &Sources, wanted: &str) -> Option<String>
 
 /// Selects the main class from the compiled classes, given as `(path, bytes)`.
 ///
-/// The order of preference is: the requested class, the only class with `main`, a preferred name
-/// (`Main`), a class named after a source file, and the first class.
+/// The order of preference is: the requested class or that of the requested file, the only class
+/// with `main`, a preferred name (`Main`), a class named after a source file, and the first class.
 pub(crate) fn main_class(
     language: &Language,
     wanted: Option<&str>,
@@ -79,6 +79,10 @@ pub(crate) fn main_class(
     }
     let mains = Vec::from_iter(found.into_iter().map(|(class, _)| class));
     if let Some(wanted) = wanted {
+        let file = sources.iter().find(|file| file.name == wanted);
+        if let Some(class) = file.and_then(|file| class_of_file(file, &mains)) {
+            return Ok(class.clone());
+        }
         let bare = language
             .extensions
             .iter()
@@ -108,6 +112,33 @@ pub(crate) fn main_class(
             Ok(taken.unwrap_or(first).clone())
         }
     }
+}
+
+/// Returns the one of `classes` that comes from a source file. Kotlin names the class of a file's
+/// functions after the file, with `Kt`.
+fn class_of_file<'a>(file: &SourceFile, classes: &'a [String]) -> Option<&'a String> {
+    let text = String::from_utf8_lossy(&file.content);
+    let words = top_level_words(&text);
+    let after_keyword = words.split(|word| *word == "package").nth(1);
+    let is_in_package = |class: &&String| match (class.rsplit_once('.'), after_keyword) {
+        (Some((package, _)), Some(words)) => words.starts_with(&Vec::from_iter(package.split('.'))),
+        (None, None) => true,
+        _ => false,
+    };
+    let has_file_name = |class: &&String| {
+        let class = class.strip_suffix("Kt").unwrap_or(class);
+        is_named_after(class, std::slice::from_ref(file))
+    };
+    let is_declared = |class: &&String| {
+        let name = class.rsplit('.').next().unwrap_or(class);
+        let declares = |pair: &[&str]| ["class", "object"].contains(&pair[0]) && pair[1] == name;
+        words.windows(2).any(declares)
+    };
+    let candidates = || classes.iter().filter(is_in_package);
+    candidates()
+        .find(|class| has_file_name(class) && is_declared(class))
+        .or_else(|| candidates().find(is_declared))
+        .or_else(|| candidates().find(has_file_name))
 }
 
 /// Whether a class has the name of a source file, ignoring case.
@@ -259,6 +290,37 @@ mod tests {
             Some("Yes"),
         );
         check("public class Größe {}", Some("Größe"));
+    }
+
+    #[test]
+    fn main_file_selects_its_own_class() {
+        let classes = [
+            "A.Main",
+            "Grader",
+            "Main",
+            "MainKt",
+            "app.v2.Main",
+            "app.v2.RunKt",
+        ];
+        let classes = classes.map(str::to_owned);
+        for (name, source, expected) in [
+            ("Main.java", "public class Main {}", Some("Main")),
+            ("main.java", "class Grader {}", Some("Grader")),
+            (
+                "x/Main.java",
+                "package app.v2; class Main {}",
+                Some("app.v2.Main"),
+            ),
+            (
+                "run.kt",
+                "package app.v2\nfun main() {}",
+                Some("app.v2.RunKt"),
+            ),
+            ("Helper.java", "class Helper extends Grader {}", None),
+        ] {
+            let found = class_of_file(&SourceFile::new(name, source), &classes);
+            assert_eq!(found.map(String::as_str), expected, "{name}");
+        }
     }
 
     #[test]

@@ -49,8 +49,7 @@ pub struct SkipReason {
     pub reason: String,
 }
 
-/// Reads the files of a jury submission and substitutes the package's constants (2025-09,
-/// "Constants").
+/// Reads the files of a jury submission with the constants that apply to it.
 pub fn read_jury_sources(
     package: &ProblemPackage,
     jury: &JurySubmission,
@@ -62,7 +61,7 @@ pub fn read_jury_sources(
         })?;
         Ok(SourceFile {
             name: file.name.clone(),
-            content: substitute(&content, &package.constants).into_owned(),
+            content: substitute(&content, package.constants_of_jury_submissions()).into_owned(),
         })
     });
     read.collect()

@@ -4,6 +4,7 @@
 mod defaults;
 mod lookup_tables;
 mod reused_names;
+mod revision;
 mod statistics;
 
 use std::path::Path;

@@ -123,6 +123,11 @@ impl SlotRuns<'_> {
             }
         }
         let scores = rule.parse_score_files(&decision, score.as_deref(), multiplier.as_deref())?;
+        if let (Decision::Accept, ScoreRule::Bounded(_), Some(mode)) =
+            (&decision, rule, package.testcases[index].score_mode)
+        {
+            mode.check(scores)?;
+        }
         Ok((decision, scores))
     }
 

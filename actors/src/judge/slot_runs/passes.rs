@@ -165,7 +165,9 @@ impl SlotRuns<'_> {
         // A named output file takes the place of standard output, but both were charged.
         let mut printed = outcome.stdout.len;
         let mut no_output = self.prepared.collect_output(sandbox, &mut outcome).await?;
-        let (mut outcome, mut evidence, mut verdict) = self.verdict(turn, outcome)?;
+        let mut written = self.prepared.collect_written_files(sandbox, turn).await?;
+        let (mut outcome, mut evidence, mut verdict) =
+            self.verdict(turn, outcome, written.bytes)?;
         let limits = self.prepared.limits_for(turn.testcase);
         let first = evidence;
         let mut repeats = Repeats::default();
@@ -180,7 +182,8 @@ impl SlotRuns<'_> {
             let mut again = self.run_alone(sandbox, turn, repeats).await?;
             printed = again.stdout.len;
             no_output = self.prepared.collect_output(sandbox, &mut again).await?;
-            (outcome, evidence, verdict) = self.verdict(turn, again)?;
+            written = self.prepared.collect_written_files(sandbox, turn).await?;
+            (outcome, evidence, verdict) = self.verdict(turn, again, written.bytes)?;
         }
         let mut traces = Vec::new();
         let (ending, returned) = match (self.prepared.call(), verdict) {
@@ -190,9 +193,13 @@ impl SlotRuns<'_> {
             }
             (None, Some(failed)) => (PassEnding::Failed(failed), None),
             (None, None) => {
-                let ending = match no_output {
+                let turn = Turn {
+                    written: written.files,
+                    ..turn.clone()
+                };
+                let ending = match no_output.or(written.rejection) {
                     Some(rejected) => rejected,
-                    None => self.validated(turn, &outcome.stdout).await?,
+                    None => self.validated(&turn, &outcome.stdout).await?,
                 };
                 (self.prepared.explain_rejection(ending, &outcome), None)
             }
@@ -268,11 +275,13 @@ impl SlotRuns<'_> {
         &self,
         turn: &Turn<'_>,
         outcome: Outcome,
+        written_bytes: u64,
     ) -> Result<(Outcome, Evidence, Option<RunVerdict>), RunError> {
         let Some(mut evidence) = evidence(&outcome) else {
             let reason = "a run was cancelled unexpectedly".to_owned();
             return Err(RunError::Backend(BackendError::Lost(reason)));
         };
+        evidence.output_bytes += written_bytes;
         if self.prepared.package.limits.output_includes_stderr {
             // In 2025-09 ("Limits"), everything that a submission writes counts as output.
             evidence.output_bytes += outcome.stderr_len;

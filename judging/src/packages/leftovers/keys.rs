@@ -40,7 +40,7 @@ const PLACES: [(&str, &str); 6] = [
     (
         "the test_group.yaml of a group below data, with \"problem_format_version: 2025-09\"",
         "output_validator_args args full_feedback max_score score_aggregation require_pass \
-        static_validation_score static_validator_args",
+        score_mode static_validation_score static_validator_args",
     ),
     (
         "the testdata.yaml of a group below data, in the legacy format",

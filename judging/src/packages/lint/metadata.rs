@@ -87,6 +87,7 @@ fn newer(lint: &mut Lint<'_>, map: &Map<String, Value>) {
             );
         }
     }
+    constant_variants(lint, map);
     let spoken: BTreeSet<String> = lint
         .package
         .statements
@@ -103,6 +104,19 @@ fn newer(lint: &mut Lint<'_>, map: &Map<String, Value>) {
             "names",
             "the languages in name differ from the languages of the statements",
         );
+    }
+}
+
+/// Other tools would change the text of a variant that YAML takes for a number or a boolean.
+fn constant_variants(lint: &mut Lint<'_>, map: &Map<String, Value>) {
+    let constants = map.get("constants").and_then(Value::as_object);
+    for (name, constant) in constants.into_iter().flatten() {
+        for (variant, text) in constant.as_object().into_iter().flatten() {
+            if variant != "value" && !text.is_string() {
+                let message = format!("constants.{name}.{variant} is not text; put it in quotes");
+                lint.add(FILE, "type", message);
+            }
+        }
     }
 }
 

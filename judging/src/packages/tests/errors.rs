@@ -49,7 +49,7 @@ fn invalid_setting_values_are_refused() {
         ("limits: {memory: lots}", value("limits.memory must be a number, found \"lots\"")),
         ("limits: {time_limit: 0}", value("limits.time_limit must be a number above 0 and not excessively large, found 0")),
         ("limits: {output: -1}", value("limits.output must be a number above 0 and not excessively large, found -1")),
-        ("type: game", value("type must be one or more of pass-fail, scoring, multi-pass, interactive, submit-answer, found \"game\"")),
+        ("type: game", value("type must be one or more of pass-fail, scoring, multi-pass, interactive, file-output, submit-answer, found \"game\"")),
         ("type: [interactive, submit-answer]", value("type must be a valid combination (submit-answer excludes interactive and multi-pass), found [\"interactive\",\"submit-answer\"]")),
         ("validation: maybe", value("validation must be default or custom, found \"maybe\"")),
         ("grading: {objective: most}", value("objective must be min or max, found \"most\"").replace("objective", "grading.objective")),

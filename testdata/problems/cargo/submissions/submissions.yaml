@@ -18,4 +18,4 @@ rejected/by_rate.cpp:
     score: 0
 wrong_answer/everything.py:
   score: [0, 10]
-  message: too heavy
+  judge_message: too heavy

@@ -3,7 +3,7 @@ accepted/short.py:
   model_solution: true
 accepted/first_of_the_shortest.cpp:
   score: [50, 70]
-  message: "entry point"
+  judge_message: "entry point"
 accepted/sorted.js:
   score: [60, 80]
 accepted/loop.sh:

@@ -5,6 +5,6 @@ wrong_answer/no_third:
   secret/3:
     required: [WA]
 wrong_answer/detour:
-  message: is enough
+  judge_message: is enough
 wrong_answer/through_the_hedge:
-  message: leads into a hedge
+  judge_message: leads into a hedge

@@ -1,5 +1,5 @@
 accepted/sections:
-  entrypoint: play.py
+  main_file: play.py
   model_solution: true
   authors: The Gavel authors <gavel@gavel.example>
 accepted/tutti:
@@ -11,11 +11,9 @@ mixed/list.{py,cpp}:
     permitted: [AC]
   secret/1-easy:
     permitted: [AC]
-    use_for_time_limit: false
   secret/2-hard:
     permitted: [AC, TLE]
     required: [TLE]
-    use_for_time_limit: false
 mixed/thousand.c:
   permitted: [AC, WA, RTE]
   required: [RTE, WA]

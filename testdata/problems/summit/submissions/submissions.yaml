@@ -3,7 +3,7 @@ accepted/fibonacci.{py,cpp}:
   score: 100
 accepted/Slope.java:
   score: 50
-  message: questions
+  judge_message: questions
 accepted/slow_slope.py:
   score: [10, 70]
 wrong_answer/all_cairns.py:

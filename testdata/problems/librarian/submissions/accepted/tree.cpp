@@ -3,7 +3,7 @@
 static int tree[TALLEST + 1];
 
 static void add(int height, int change) {
-    for (int at = height; at <= {{tallest}}; at += at & -at) tree[at] += change;
+    for (int at = height; at <= TALLEST; at += at & -at) tree[at] += change;
 }
 
 void put(int height) { add(height, 1); }

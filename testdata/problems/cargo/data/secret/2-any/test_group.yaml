@@ -1,3 +1,4 @@
 max_score: 40
 score_aggregation: sum
+score_mode: relative
 output_validator_args: [--share]

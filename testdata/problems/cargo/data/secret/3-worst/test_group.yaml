@@ -1,4 +1,5 @@
 max_score: 50
 score_aggregation: min
+score_mode: relative
 require_pass: [sample, secret/1-alike]
 output_validator_args: [--share]

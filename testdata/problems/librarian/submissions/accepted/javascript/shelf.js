@@ -1,4 +1,4 @@
-const tree = new Int32Array({{tallest}} + 1);
+const tree = new Int32Array(100000 + 1);
 function add(height, change) {
   for (let at = height; at < tree.length; at += at & -at) tree[at] += change;
 }

@@ -1,4 +1,4 @@
-// {{motto}}, please: reads the calls and makes them. For every language without a librarian of its own.
+// {{motto}}, please: reads the calls and makes them.
 const { put, take, shorter } = require("./shelf.js");
 const [, ...lines] = require("fs").readFileSync(0, "utf8").trim().split("\n");
 const out = [];
