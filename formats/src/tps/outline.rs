@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use judging::packages::report::Resemblance;
 use judging::sorting::natural_key;
 
 use super::gen_data;
@@ -41,6 +42,10 @@ pub(super) fn read(task: &Task<'_>) -> Result<Outline> {
         true => ("subtasks", exported(source)?),
         false => (SUBTASKS, scored(source, listing(task)?)?),
     };
+    if !task.is_export {
+        // A repository lists its tests. It may also keep the settings for another judge.
+        source.explicit.borrow_mut().push(Resemblance::Settings);
+    }
     remove_empty(source, path, &mut outline.subtasks)?;
     remove_unused_tests(source, &mut outline);
     Ok(outline)
@@ -59,6 +64,7 @@ fn listing(task: &Task<'_>) -> Result<Listing> {
     if source.is_file(MAPPING) {
         let listing = mapping(source)?;
         if !can_build || (!listing.tests.is_empty() && is_complete(&listing)) {
+            excuse_old_tests(task, &listing)?;
             return Ok(listing);
         }
     }
@@ -77,6 +83,33 @@ fn listing(task: &Task<'_>) -> Result<Listing> {
             .for_each(|test| test.command.clear());
     }
     Ok(listing)
+}
+
+/// `tps gen` can leave the tests of an earlier run in `tests/`. They are no loss if `gen/data`
+/// confirms the size of every subtask in the mapping.
+fn excuse_old_tests(task: &Task<'_>, mapped: &Listing) -> Result<()> {
+    let source = task.settings.source;
+    let is_output_only = task.kind == Kind::OutputOnly;
+    // The mapping decides, so a list that is missing or invalid only confirms nothing.
+    let generated = gen_data::read(source, is_output_only);
+    if generated.is_ok_and(|generated| subtask_sizes(&generated) == subtask_sizes(mapped)) {
+        for file in source.files("tests")? {
+            if file.name.ends_with(".in") || file.name.ends_with(".out") {
+                source.excuse(&format!("tests/{}", file.name));
+            }
+        }
+    }
+    Ok(())
+}
+
+fn subtask_sizes(listing: &Listing) -> Vec<(&str, usize)> {
+    let filled = listing
+        .members
+        .iter()
+        .filter(|(_, tests)| !tests.is_empty());
+    filled
+        .map(|(name, tests)| (name.as_str(), tests.len()))
+        .collect()
 }
 
 fn mapping(source: &ProblemDir) -> Result<Listing> {
@@ -199,6 +232,9 @@ fn remove_unused_tests(source: &ProblemDir, outline: &mut Outline) {
         .flat_map(|subtask| &mut subtask.tests)
     {
         member.test = positions[member.test];
+    }
+    for name in &unused {
+        source.excuse(&format!("tests/{name}.in"));
     }
     if !unused.is_empty() {
         source.warn(

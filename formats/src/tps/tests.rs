@@ -5,7 +5,7 @@ use judging::packages::ProcessIo::{Fifos, Stdio};
 use crate::model::{Input, Problem};
 use crate::olympiad::testing::{expectations, names, subtasks, text};
 use crate::source::ProblemDir;
-use crate::testing::{assert_refused, example, folder};
+use crate::testing::{assert_refused, example, folder, import};
 
 const BASE: [(&str, &str); 9] = [
     ("problem.json", r#"{"name": "sum", "type": "Batch"}"#),
@@ -267,4 +267,38 @@ fn another_score_type_gives_a_warning() {
     let source = ProblemDir::open(dir.path(), &[]).unwrap();
     super::read(&source).unwrap();
     assert!(format!("{:?}", source.into_warnings()).contains("Sum is ignored"));
+}
+
+#[test]
+fn settings_for_another_judge_need_no_waiver_but_misnamed_ones_do() {
+    for (path, is_accepted) in [("package/meta.json", true), ("tests/mapping.txt", false)] {
+        let dir = folder(&[&BASE[..], &[(path, "")]].concat());
+        let origin = import(dir.path()).unwrap().converted.origin;
+        let checked = origin.check_no_verdict_affecting_loss("p", &Default::default());
+        assert_eq!(checked.is_ok(), is_accepted, "{path}: {checked:?}");
+    }
+}
+
+#[test]
+fn old_tests_need_no_waiver_if_both_lists_agree() {
+    let tests = "0-01.in 0-01.out 1-01.in 1-01.out 1-02.in 1-02.out".split(' ');
+    let tests = Vec::from_iter(tests.map(|name| format!("tests/{name}")));
+    let tests = Vec::from_iter(tests.iter().map(|path| (path.as_str(), "")));
+    for (data, is_accepted) in [
+        ("@subtask b\ngen 1\n@subtask a\ngen 2", true),
+        (
+            "@subtask b\ngen 1\n@subtask a\ngen 2\n@testset c\ngen 3",
+            true,
+        ),
+        ("@subtask b\ngen 1\n@subtask a\ngen 2\ngen 3", false),
+        ("@unknown", false),
+    ] {
+        let lists = [("gen/data", data), ("tests/mapping", "b 0-01\na 1-01")];
+        let dir = folder(&[&BASE[..], &tests, &lists].concat());
+        assert_eq!(read_dir(dir.path()).tests.len(), 2);
+        let origin = import(dir.path()).unwrap().converted.origin;
+        assert!(origin.unused.iter().any(|it| it.path == "tests/1-02.in"));
+        let checked = origin.check_no_verdict_affecting_loss("p", &Default::default());
+        assert_eq!(checked.is_ok(), is_accepted, "{data}: {checked:?}");
+    }
 }
