@@ -137,7 +137,12 @@ fn ignored_keys_of_problem_yaml_are_refused_unless_they_are_harmless() {
         ("limits: {validation_passes: 3}", "multi-pass"),
         ("limit: {memory: 64}", "write limits"),
         ("time_limit: 1", "belongs in limits"),
-        ("output_validator_flags: case_sensitive", "testdata.yaml"),
+        ("output_validator_flags: case_sensitive", ""),
+        (
+            "validator_flags: []\noutput_validator_flags: a",
+            "the key output_validator_flags",
+        ),
+        ("on_reject: continue", "testdata.yaml"),
         ("constants: {n: 1}", "2025-09"),
         ("tolerance: 0.1", "the key tolerance"),
         ("private: true", "the key private"),

@@ -124,7 +124,7 @@ pub(super) fn read(tree: &PackageTree, file: Option<&File>) -> Result<Metadata, 
         time_limit,
         inference,
         custom_validation,
-        validator_flags: validator_flags(&fields)?,
+        validator_flags: validator_flags(&fields, format)?,
         convention: Declared::read(&fields)?,
         named_files: NamedFiles::read(&fields, kind)?,
         overrides,
@@ -327,7 +327,7 @@ fn custom_word(word: &str, kind: &mut ProblemKind) -> bool {
 
 /// Reads the flags for all output validators, from the top level or from the map that
 /// [`validation_map`] reads.
-fn validator_flags(fields: &Fields<'_>) -> Result<Vec<String>, PackageError> {
+fn validator_flags(fields: &Fields<'_>, format: Format) -> Result<Vec<String>, PackageError> {
     let below = match fields.value("validation") {
         Some(Value::Object(_)) => fields.map("validation")?,
         _ => None,
@@ -336,10 +336,14 @@ fn validator_flags(fields: &Fields<'_>) -> Result<Vec<String>, PackageError> {
         .map(|map| map.arguments("validator_flags"))
         .transpose()?
         .flatten();
-    Ok(fields
-        .arguments("validator_flags")?
-        .or(below)
-        .unwrap_or_default())
+    let flags = fields.arguments("validator_flags")?.or(below);
+    // Google's archive of Code Jam has the key of a group here, where it can mean nothing else.
+    let has_group_key = format.is_legacy() && fields.any("output_validator_flags").is_some();
+    if flags.is_none() && has_group_key && fields.is_revised() {
+        let flags = fields.arguments("output_validator_flags")?;
+        return Ok(flags.unwrap_or_default());
+    }
+    Ok(flags.unwrap_or_default())
 }
 
 fn grading(fields: &Fields<'_>, kind: &mut ProblemKind) -> Result<GradingOverrides, PackageError> {
