@@ -5,7 +5,8 @@
 //! **Invariants**: Nothing is written outside the given directory. All files are written before any
 //! link is created, so no write follows a link. Sizes are counted during unpacking instead of taken
 //! from the archive. Names that the format ignores (those starting with a dot or dash) are not
-//! written, except `.timelimit` and Polygon's statements.
+//! written, except `.timelimit` and Polygon's statements. Their directories are, so the result does
+//! not depend on whether the archive has entries for directories.
 
 pub mod foreign;
 mod layout;
@@ -21,7 +22,7 @@ use zip::read::{ZipArchive, ZipFile};
 
 use self::foreign::problem_id_from_base_name;
 pub use self::layout::Layout;
-use self::layout::{Foreign, inside, place};
+use self::layout::{Foreign, inside, place, visible_directory};
 use crate::reserve::{self, DiskSpaceCheckedFile};
 use crate::zips::{self, OpenError};
 
@@ -214,9 +215,13 @@ fn unpack_part(
     };
     fs::create_dir_all(into).map_err(|source| unpacking.failed("", source))?;
     for (index, name) in names.iter().enumerate() {
-        let Some(name) = name.as_ref().filter(|name| foreign.keeps(name)) else {
+        let Some(name) = name else {
             continue;
         };
+        if !foreign.keeps(name) {
+            unpacking.directory(visible_directory(name))?;
+            continue;
+        }
         let entry = archive.by_index(index).map_err(ArchiveError::Invalid)?;
         unpacking.entry(entry, name)?;
     }

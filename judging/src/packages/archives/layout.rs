@@ -194,6 +194,14 @@ fn is_absent(name: &str) -> bool {
         || parts.any(|part| part.starts_with(['.', '-']) && part != DOT_TIMELIMIT)
 }
 
+/// Returns the deepest directory above an entry that is not ignored. It may be empty. An entry such
+/// as `data/secret/.gitkeep` can be the only trace of a directory whose tests are missing.
+pub(super) fn visible_directory(name: &str) -> &str {
+    let directories = name.match_indices('/').map(|(end, _)| &name[..end]);
+    let visible = directories.take_while(|directory| !is_absent(directory));
+    visible.last().unwrap_or_default()
+}
+
 /// Returns the name relative to the package, or `None` for an entry outside it.
 pub(super) fn inside(name: &str, top: Option<&str>) -> Option<String> {
     let parts: Vec<&str> = name

@@ -250,3 +250,31 @@ fn sizes_are_counted_while_they_are_unpacked() {
     };
     assert_eq!(refuse(few), "the archive has more than 2 entries");
 }
+
+#[test]
+fn a_directory_with_only_hidden_files_is_unpacked() {
+    for top in ["", "wrapped/"] {
+        let paths = "problem.yaml data/sample/1.in data/sample/1.ans data/secret/.gitkeep \
+            .git/refs/a __MACOSX/data/._secret";
+        let paths = Vec::from_iter(paths.split(' ').map(|path| format!("{top}{path}")));
+        let files = Vec::from_iter(paths.iter().map(|path| (path.as_str(), "")));
+        let (_dir, root) = unpacked(archive(&files, &[])).unwrap();
+        assert_eq!(fs::read_dir(&root).unwrap().count(), 2);
+        let refusal = Gate::default().pass(load(&root).unwrap()).unwrap_err();
+        let refusal = refusal.to_string();
+        assert!(refusal.contains("only the samples"), "{refusal}");
+    }
+}
+
+#[test]
+fn code_jams_flags_apply_to_a_new_version_but_not_to_a_stored_one() {
+    let yaml = "output_validator_flags: float_tolerance 1e-6";
+    let draft = Draft::minimal().file("problem.yaml", yaml);
+    let stored_flags = || {
+        let stored = load_with(&draft.root(), &AllowedDeviations::for_imported()).unwrap();
+        stored.testcases[0].validator_flags.join(" ")
+    };
+    assert_eq!(stored_flags(), "");
+    Gate::default().pass(draft.load().unwrap()).unwrap();
+    assert_eq!(stored_flags(), "float_tolerance 1e-6");
+}
