@@ -279,6 +279,7 @@ fn read(
         }
         (Protocol::HydroTestlib, _) => hydro::read_testlib(printed.stderr),
         (Protocol::Hustoj | Protocol::Qduoj, _) => all_or_nothing(code == 0),
+        (Protocol::DomjudgeDiff, 0) => all_or_nothing(printed.stdout.is_empty()),
         (Protocol::HydroKattis, validators::ACCEPT_CODE) => all_or_nothing(true),
         (Protocol::HydroKattis, validators::REJECT_CODE) | (Protocol::Lemon, 0) => {
             all_or_nothing(false)

@@ -250,7 +250,8 @@ impl Opening {
             validator_flags: self.args.validator_flags(),
             input_file: self.args.input_file.clone(),
             output_file: self.args.output_file.clone(),
-            ..PlainConversionOptions::new(self.time_limit.unwrap_or(plain::DEFAULT_TIME_LIMIT))
+            time_limit: self.time_limit,
+            ..PlainConversionOptions::new(plain::DEFAULT_TIME_LIMIT)
         };
         let origin = plain::write_package(dir, linked, &root, &options)?;
         self.add_solutions(&root)?;

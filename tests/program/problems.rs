@@ -13,6 +13,7 @@ pub(crate) mod gate;
 pub(crate) mod of_tenants;
 pub(crate) mod plain_folders;
 pub(crate) mod problem_imports;
+pub(crate) mod real_archives;
 pub(crate) mod revised_format;
 pub(crate) mod same_answer;
 pub(crate) mod statements;

@@ -348,6 +348,7 @@ CheckerConvention: TypeAlias = Literal[
     "qduoj",
     "syzoj",
     "lemon",
+    "domjudge-diff",
 ]
 
 

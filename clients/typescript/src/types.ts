@@ -426,7 +426,7 @@ export type PlaceView = {
   expectedWaitMs?: number | null;
   position: number;
 };
-export type CheckerConvention = "kattis" | "testlib" | "testlib-percent" | "cms" | "dmoj" | "dmoj-testlib" | "coci" | "peg" | "hydro-testlib" | "hydro-kattis" | "hustoj" | "qduoj" | "syzoj" | "lemon";
+export type CheckerConvention = "kattis" | "testlib" | "testlib-percent" | "cms" | "dmoj" | "dmoj-testlib" | "coci" | "peg" | "hydro-testlib" | "hydro-kattis" | "hustoj" | "qduoj" | "syzoj" | "lemon" | "domjudge-diff";
 export type Checker = {
   convention?: CheckerConvention | null;
   language: string;

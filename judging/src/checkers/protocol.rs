@@ -37,11 +37,13 @@ pub enum Protocol {
     Syzoj,
     /// Lemon: the score and the message go to files.
     Lemon,
+    /// The check programs of flat DOMjudge problems: they print what is wrong, or nothing.
+    DomjudgeDiff,
 }
 
 impl Protocol {
     /// All conventions.
-    pub const ALL: [Self; 14] = [
+    pub const ALL: [Self; 15] = [
         Self::Kattis,
         Self::Testlib,
         Self::TestlibPercent,
@@ -56,6 +58,7 @@ impl Protocol {
         Self::Qduoj,
         Self::Syzoj,
         Self::Lemon,
+        Self::DomjudgeDiff,
     ];
 
     /// Returns the name that packages use.
@@ -76,6 +79,7 @@ impl Protocol {
             Self::Qduoj => "qduoj",
             Self::Syzoj => "syzoj",
             Self::Lemon => "lemon",
+            Self::DomjudgeDiff => "domjudge-diff",
         }
     }
 
@@ -95,7 +99,8 @@ impl Protocol {
             | Self::Dmoj
             | Self::DmojTestlib
             | Self::Coci
-            | Self::HydroTestlib => "{input} {output} {answer}",
+            | Self::HydroTestlib
+            | Self::DomjudgeDiff => "{input} {output} {answer}",
             Self::Cms | Self::Hustoj => "{input} {answer} {output}",
             Self::Peg => "{answer} {output} {input}",
             Self::Qduoj => "{input} {output}",

@@ -239,6 +239,10 @@ fn declared_conventions_are_read_as_their_judges_read_them() {
         "syzoj;0;101;;JE 0 to 100",
         "syzoj;1;100;;JE code 1",
         "lemon;1;;;JE code 1",
+        "domjudge-diff;0;;note;Accept | note",
+        "domjudge-diff;0;differs;;Reject | differs",
+        "domjudge-diff;0;\n;;Reject | ",
+        "domjudge-diff;1;;;JE code 1",
         "hydro-kattis;0;;;JE code 0",
     ] {
         let row = Vec::from_iter(row.split(';'));

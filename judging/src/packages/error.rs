@@ -53,24 +53,30 @@ pub enum PackageError {
         version: String,
     },
     /// An input without an answer.
-    #[error("{path} has no answer file: every .in needs a .ans beside it", path = .path.display())]
+    #[error("{path} has no answer file: every .in needs a .ans beside it{}", neighbours_note(.beside), path = .path.display())]
     MissingAnswer {
         /// The input file.
         path: PathBuf,
+        /// The names of the other files with its stem.
+        beside: Vec<String>,
     },
     /// An answer without an input.
-    #[error("{path} has no input file: every .ans needs a .in beside it", path = .path.display())]
+    #[error("{path} has no input file: every .ans needs a .in beside it{}", neighbours_note(.beside), path = .path.display())]
     MissingInput {
         /// The answer file.
         path: PathBuf,
+        /// The names of the other files with its stem.
+        beside: Vec<String>,
     },
     /// A file of a plain folder whose input or answer is missing.
-    #[error("{path} has no matching {} file", if *.is_input { "answer" } else { "input" }, path = .path.display())]
+    #[error("{path} has no matching {} file{}; name each pair like 1.in and 1.out", if *.is_input { "answer" } else { "input" }, neighbours_note(.beside), path = .path.display())]
     Unpaired {
         /// The file.
         path: PathBuf,
         /// Whether it is an input.
         is_input: bool,
+        /// The names of the files that could be its partner.
+        beside: Vec<String>,
     },
     /// There is no testcase under `data/secret` or `data/sample`.
     #[error("{path} contains no testcase: a package needs at least one .in and .ans under data/secret{}", misnamed_note(.misnamed.as_deref(), .remedy.as_deref()), path = .path.display())]
@@ -186,8 +192,8 @@ impl PackageError {
             | Self::Yaml { path, .. }
             | Self::Value { path, .. }
             | Self::UnknownFormat { path, .. }
-            | Self::MissingAnswer { path }
-            | Self::MissingInput { path }
+            | Self::MissingAnswer { path, .. }
+            | Self::MissingInput { path, .. }
             | Self::Unpaired { path, .. }
             | Self::NoTestcases { path, .. }
             | Self::EscapingLink { path }
@@ -200,6 +206,16 @@ impl PackageError {
             | Self::SubmissionSize { path, .. }
             | Self::Rule { path, .. } => path,
         }
+    }
+}
+
+fn neighbours_note(names: &[String]) -> String {
+    const MAX_NAMED: usize = 5;
+    let named = crate::one_line::cleaned(&names[..names.len().min(MAX_NAMED)].join(", "));
+    match names.len() {
+        0 => String::new(),
+        1..=MAX_NAMED => format!("; its directory has {named}"),
+        count => format!("; its directory has {named} and {} more", count - MAX_NAMED),
     }
 }
 

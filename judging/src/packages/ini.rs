@@ -1,5 +1,5 @@
-//! Reads `domjudge-problem.ini` (DOMjudge manual, "Problem format"). Only the name and the time
-//! limit are used. An import reports the other keys that affect judging.
+//! Reads `domjudge-problem.ini` (DOMjudge manual, "Problem format"). A package uses only the name
+//! and the time limit, and its import reports the other keys that affect judging.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -93,6 +93,18 @@ impl Ini {
             }
         }
         Ok(ini)
+    }
+
+    /// Returns the name of the program that judges output, unless it is DOMjudge's default.
+    pub(super) fn special_compare(&self) -> Option<&str> {
+        let name = self.unapplied.get("special_compare")?;
+        (name != "compare").then_some(name)
+    }
+
+    /// Returns the name of the program that runs submissions, unless it is DOMjudge's default.
+    pub(super) fn special_run(&self) -> Option<&str> {
+        let name = self.unapplied.get("special_run")?;
+        (name != "run").then_some(name)
     }
 }
 

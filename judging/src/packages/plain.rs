@@ -1,4 +1,5 @@
-//! Converts a plain folder of testcases, such as `1.in` with `1.out`, into a 2025-09 package.
+//! Converts a plain folder of testcases, such as `1.in` with `1.out`, into a 2025-09 package. A
+//! flat DOMjudge problem is such a folder with a `domjudge-problem.ini`.
 //!
 //! **Invariants**: the package depends only on the names and contents of the files and on the
 //! [`PlainConversionOptions`]. Its lexicographic order is the natural order of the original names.
@@ -6,8 +7,11 @@
 //! [`ImportOrigin`] names the other files that are not used.
 
 pub mod copying;
+mod domjudge;
 mod names;
+mod pairing;
 mod scanning;
+mod stems;
 #[cfg(test)]
 mod tests;
 
@@ -18,13 +22,15 @@ use std::{fs, io};
 use serde_json::json;
 
 use self::copying::Writer;
+use self::domjudge::FlatProblem;
 pub(super) use self::names::is_input;
+use self::pairing::Pair;
 pub use self::scanning::COPIED_DIRECTORIES;
-use self::scanning::{Folder, Pair};
+use self::scanning::Folder;
 use super::error::PackageError;
 use super::extended::EXTENDED_FORMAT_VERSION;
 use super::limits::STDERR_KEY;
-use super::load::is_package;
+use super::load::has_test_group_dirs;
 use super::report::ImportOrigin;
 use super::tree::{AllowedDeviations, PackageTree};
 
@@ -32,6 +38,8 @@ use super::tree::{AllowedDeviations, PackageTree};
 pub const DEFAULT_TIME_LIMIT: Duration = Duration::from_secs(1);
 
 const MIB: u64 = 1 << 20;
+/// The flags of the comparison if none is chosen.
+const DEFAULT_FLAGS: [&str; 1] = ["case_sensitive"];
 /// The directory in which [`convert_to_package`] builds the package. Names with a leading dot are
 /// never read.
 const STAGING: &str = ".converting";
@@ -42,9 +50,13 @@ pub struct PlainConversionOptions {
     /// The problem's name. Without one, it is named after its directory.
     pub name: Option<String>,
     /// The CPU limit of a run.
-    pub time_limit: Duration,
+    pub time_limit: Option<Duration>,
+    /// That limit if none is given. It does not apply to a folder with a settings file.
+    pub default_time_limit: Option<Duration>,
     /// The memory limit of a run. It is rounded up to whole MiB.
     pub memory_bytes: Option<u64>,
+    /// The output limit of a run, if it is to be higher than the answers need.
+    pub output_bytes: Option<u64>,
     /// The flags of the default output validator.
     pub validator_flags: Vec<String>,
     /// The file that programs read instead of standard input.
@@ -56,15 +68,21 @@ pub struct PlainConversionOptions {
 impl PlainConversionOptions {
     /// Returns the defaults: standard streams, and a case-sensitive comparison of tokens.
     #[must_use]
-    pub fn new(time_limit: Duration) -> Self {
+    pub fn new(default_time_limit: Duration) -> Self {
         Self {
             name: None,
-            time_limit,
+            time_limit: None,
+            default_time_limit: Some(default_time_limit),
             memory_bytes: None,
-            validator_flags: vec!["case_sensitive".to_owned()],
+            output_bytes: None,
+            validator_flags: DEFAULT_FLAGS.map(str::to_owned).into(),
             input_file: None,
             output_file: None,
         }
+    }
+
+    fn chooses_comparison(&self) -> bool {
+        self.validator_flags != DEFAULT_FLAGS
     }
 }
 
@@ -73,7 +91,7 @@ impl PlainConversionOptions {
 /// conversion reports the cause.
 #[must_use]
 pub fn is_plain_test_folder(dir: &Path) -> bool {
-    if !dir.is_dir() || is_package(dir) {
+    if !dir.is_dir() || dir.join("problem.yaml").is_file() || has_test_group_dirs(dir) {
         return false;
     }
     let folder = PackageTree::open(dir, &AllowedDeviations::for_imported())
@@ -129,7 +147,15 @@ pub fn write_package(
     let tree = PackageTree::open(dir, &leniency)?;
     let folder = Folder::scan(&tree)?;
     let pairs = folder.pairs(&tree)?;
-    let mut origin = folder.origin(&tree, linked, &pairs)?;
+    let flat = match folder.ini {
+        Some(_) => Some(FlatProblem::read(dir, &leniency, &folder)?),
+        None => None,
+    };
+    let options = &match &flat {
+        Some(flat) => flat.complete(&tree, options)?,
+        None => options.clone(),
+    };
+    let mut origin = folder.origin(&tree, linked, &pairs, flat.as_ref())?;
     let mut writer = Writer::new(&tree, target);
     let (samples, secret): (Vec<_>, Vec<_>) =
         pairs.iter().partition(|pair| names::is_sample(&pair.key));
@@ -140,6 +166,9 @@ pub fn write_package(
     }
     for (path, file) in folder.kept() {
         writer.copy(file, path)?;
+    }
+    if let Some(flat) = &flat {
+        flat.write_checker(&mut writer)?;
     }
     writer.text("problem.yaml", &problem_yaml(options, largest_answer))?;
     origin.original_paths = writer.original_paths;
@@ -182,10 +211,13 @@ fn problem_yaml(options: &PlainConversionOptions, largest_answer: u64) -> String
             yaml += &format!("{key}: {}\n", json!(text));
         }
     }
-    let seconds = options.time_limit.as_secs_f64();
-    let output = super::output_mib_for_answer(largest_answer);
-    yaml +=
-        &format!("limits:\n  time_limit: {seconds}\n  output: {output}\n  {STDERR_KEY}: false\n");
+    yaml += "limits:\n";
+    if let Some(limit) = options.time_limit.or(options.default_time_limit) {
+        yaml += &format!("  time_limit: {}\n", limit.as_secs_f64());
+    }
+    let given_output = options.output_bytes.unwrap_or_default().div_ceil(MIB);
+    let output = super::output_mib_for_answer(largest_answer).max(given_output);
+    yaml += &format!("  output: {output}\n  {STDERR_KEY}: false\n");
     if let Some(bytes) = options.memory_bytes {
         yaml += &format!("  memory: {}\n", bytes.div_ceil(MIB));
     }

@@ -169,7 +169,7 @@ impl Data<'_> {
                         members.push((base, Member::Testcase(file)))
                     }
                     Some((base, "ans")) if !has_file(&entries, base, "in") => {
-                        self.answer_without_input(name, file)?;
+                        self.answer_without_input(name, &entries, file)?;
                     }
                     Some((_, end)) if is_capital(end) => tree.misname(
                         &file.path,
@@ -205,6 +205,7 @@ impl Data<'_> {
         let tree = self.context.tree;
         let missing = || PackageError::MissingAnswer {
             path: tree.display_path(&input.path),
+            beside: names_with_stem_of(entries, input),
         };
         let answer = find(entries, base, "ans").ok_or_else(missing)?;
         let Entry::File(_, answer) = answer else {
@@ -284,7 +285,12 @@ impl Data<'_> {
 
     /// Handles an answer without an input, which indicates a lost testcase. In samples it is only a
     /// warning, because the file may be for the statement.
-    fn answer_without_input(&self, group: &str, file: &File) -> Result<(), PackageError> {
+    fn answer_without_input(
+        &self,
+        group: &str,
+        entries: &[Entry],
+        file: &File,
+    ) -> Result<(), PackageError> {
         let tree = self.context.tree;
         if group == "sample" || group.starts_with("sample/") {
             tree.warn(
@@ -296,6 +302,7 @@ impl Data<'_> {
         }
         Err(PackageError::MissingInput {
             path: tree.display_path(&file.path),
+            beside: names_with_stem_of(entries, file),
         })
     }
 
@@ -363,6 +370,15 @@ fn find<'e>(entries: &'e [Entry], base: &str, extension: &str) -> Option<&'e Ent
         .binary_search_by(|entry| entry.name().cmp(&name))
         .ok()?;
     entries.get(index)
+}
+
+/// Returns the names of the other entries that have the stem of `file`.
+fn names_with_stem_of(entries: &[Entry], file: &File) -> Vec<String> {
+    let is_partner = |name: &&str| {
+        Path::new(name).file_stem() == file.path.file_stem() && !file.path.ends_with(name)
+    };
+    let names = entries.iter().map(Entry::name);
+    names.filter(is_partner).map(str::to_owned).collect()
 }
 
 fn has_file(entries: &[Entry], base: &str, extension: &str) -> bool {

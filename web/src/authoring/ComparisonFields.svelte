@@ -41,6 +41,7 @@
     qduoj: "QDUOJ",
     syzoj: "SYZOJ",
     lemon: "Lemon",
+    "domjudge-diff": "DOMjudge (prints differences)",
   };
 </script>
 

@@ -2,7 +2,6 @@
 //!
 //! **Invariant**: loading does not depend on this module, so stored packages are judged as before.
 
-use std::collections::BTreeMap;
 use std::fs;
 
 use serde_json::{Map, Value};
@@ -24,7 +23,7 @@ pub(super) struct Declarations<'a> {
     package: &'a ProblemPackage,
     tree: PackageTree,
     metadata: Value,
-    ini: BTreeMap<String, String>,
+    ini: Ini,
     /// Whether its groups are graded as in the legacy format.
     pub(super) has_legacy_groups: bool,
 }
@@ -38,7 +37,7 @@ impl<'a> Declarations<'a> {
             package,
             has_legacy_groups: testdata::grades_like_legacy(&tree, &settings)?,
             metadata: read_yaml(&tree, &tree.root_dir(), "problem.yaml")?,
-            ini: Ini::read(&tree)?.unapplied,
+            ini: Ini::read(&tree)?,
             tree,
         })
     }
@@ -78,6 +77,7 @@ impl<'a> Declarations<'a> {
         };
         let lost = self
             .ini
+            .unapplied
             .iter()
             .filter(move |(key, value)| match key.as_str() {
                 "special_compare" | "special_run" => false,
@@ -132,12 +132,19 @@ impl<'a> Declarations<'a> {
     }
 
     fn absent_validator(&self) -> Option<String> {
-        // `compare` and `run` are the default programs of DOMjudge.
-        for (key, default, is_there) in [
-            ("special_compare", "compare", self.has_validator()),
-            ("special_run", "run", self.package.kind.interactive),
+        for (key, name, is_there) in [
+            (
+                "special_compare",
+                self.ini.special_compare(),
+                self.has_validator(),
+            ),
+            (
+                "special_run",
+                self.ini.special_run(),
+                self.package.kind.interactive,
+            ),
         ] {
-            if let Some(name) = self.ini.get(key).filter(|it| *it != default && !is_there) {
+            if let Some(name) = name.filter(|_| !is_there) {
                 return Some(format!("{key} in {INI_FILE} names {name:.100}"));
             }
         }

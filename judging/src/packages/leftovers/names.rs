@@ -3,6 +3,8 @@
 use std::path::Path;
 
 use super::UnusedFile;
+use crate::packages::ini::INI_FILE;
+use crate::packages::plain::is_plain_test_folder;
 use crate::packages::programs::is_source;
 use crate::packages::report::{Resemblance, Unused};
 use crate::spelling::{is_near_file_name, is_near_word};
@@ -62,8 +64,11 @@ pub fn misread_file(path: String, known: &KnownNames, root: &Path) -> Option<Unu
     entry.looks_like.map(|_| entry)
 }
 
-/// Returns the remedy if a misnamed path may be why no test was found in `root`. Blocks.
+/// Returns the remedy if a misnamed path or a flat layout may be why no test was found in `root`. Blocks.
 pub(in crate::packages) fn remedy_for_missing_tests(root: &Path) -> Option<String> {
+    if root.join(INI_FILE).is_file() && is_plain_test_folder(root) {
+        return Some("move its tests there, or upload it, which converts it".to_owned());
+    }
     let files = super::find_unused_files(root, &[], |_| false).ok()?;
     let mut entries = files
         .iter()

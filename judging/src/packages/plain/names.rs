@@ -61,7 +61,15 @@ pub(super) fn is_group(name: &str) -> bool {
     let name = name.to_ascii_lowercase();
     let mut words = name.split(|letter: char| !letter.is_alphabetic());
     let first = words.find(|word| !word.is_empty());
-    first.map_or(name.len() <= 2, |word| has(GROUPS, word))
+    // A longer number may be a year, or the id of a problem.
+    let is_index = name.len() <= 2 || name.starts_with('0');
+    first.map_or(is_index, |word| has(GROUPS, word))
+}
+
+/// Returns whether a stem is a number, perhaps after a word for a test, as in `test_07`.
+pub(super) fn is_numbered_test(stem: &str) -> bool {
+    let has_number = stem.ends_with(|letter: char| letter.is_ascii_digit());
+    has_number && (is_digits(stem) || is_group(stem) || is_sample(stem))
 }
 
 fn is_lettered_number(text: &str) -> bool {
@@ -69,7 +77,7 @@ fn is_lettered_number(text: &str) -> bool {
     !number.is_empty() && number != text && is_digits(number)
 }
 
-fn without_text_extension(name: &str) -> &str {
+pub(super) fn without_text_extension(name: &str) -> &str {
     match name.rsplit_once('.') {
         Some((stem, end)) if ["txt", "dat"].iter().any(|it| end.eq_ignore_ascii_case(it)) => stem,
         _ => name,
@@ -91,7 +99,7 @@ fn by_word(name: &str) -> Option<(Role, String)> {
     None
 }
 
-fn is_digits(text: &str) -> bool {
+pub(super) fn is_digits(text: &str) -> bool {
     text.bytes().all(|byte| byte.is_ascii_digit())
 }
 

@@ -1,12 +1,16 @@
-//! Lists the files of a plain folder and pairs inputs with answers.
+//! Lists the files of a plain folder, and finds those that it does not use.
 
-use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::collections::{BTreeSet, HashSet};
 use std::path::{Path, PathBuf};
 
-use super::names::{self, Role};
+use super::domjudge::{self, FlatProblem};
+use super::names;
+use super::pairing::{NamedFile, Pair, Pairing};
+use super::stems::{ambiguous_extension, base_name};
 use crate::packages::error::PackageError;
-use crate::packages::leftovers;
+use crate::packages::ini::INI_FILE;
 use crate::packages::leftovers::names::{KnownNames, OF_ALL_FORMATS};
+use crate::packages::leftovers::{self, has};
 use crate::packages::report::{Absent, ImportOrigin, Resemblance};
 use crate::packages::tree::{Dir, Entry, File, PackageTree};
 use crate::sorting::natural_key;
@@ -26,18 +30,13 @@ const COPIED_NAMES: &KnownNames = &[(
     "attachments/ input_validators/ statement/ submissions/",
 )];
 /// The files that mark a Kattis package.
-const PACKAGES: [&str; 2] = ["problem.yaml", "domjudge-problem.ini"];
-
-/// One testcase.
-pub(super) struct Pair<'a> {
-    pub(super) key: String,
-    pub(super) input: &'a File,
-    pub(super) answer: &'a File,
-}
+const PACKAGES: [&str; 2] = ["problem.yaml", INI_FILE];
 
 /// The files of a folder in sorted order, by their paths below its wrapping directories.
 pub(super) struct Folder {
-    files: Vec<(String, File)>,
+    files: Vec<NamedFile>,
+    /// The settings file, if it is a flat DOMjudge problem.
+    pub(super) ini: Option<File>,
     /// The path of the wrapping directories.
     top: PathBuf,
 }
@@ -46,9 +45,12 @@ impl Folder {
     pub(super) fn scan(tree: &PackageTree) -> Result<Self, PackageError> {
         let mut folder = Self {
             files: Vec::new(),
+            ini: None,
             top: PathBuf::new(),
         };
         folder.add(tree, &tree.root_dir(), "")?;
+        let mut files = folder.files.iter().map(|(_, file)| file);
+        folder.ini = files.find(|file| file.path == Path::new(INI_FILE)).cloned();
         Ok(folder)
     }
 
@@ -76,30 +78,29 @@ impl Folder {
 
     /// Whether there is test data and no package.
     pub(super) fn is_plain(&self) -> bool {
-        let is_marker = |(path, _): &(String, File)| PACKAGES.contains(&base_name(path));
-        self.test_data().next().is_some() && !self.files.iter().any(is_marker)
+        let is_marker = |(path, file): &NamedFile| {
+            PACKAGES.contains(&base_name(path)) && file.path != Path::new(INI_FILE)
+        };
+        !self.files.iter().any(is_marker) && self.pairing().has_test_data()
     }
 
     /// The files that are copied unchanged.
-    pub(super) fn kept(&self) -> impl Iterator<Item = &(String, File)> {
-        self.files.iter().filter(|(path, _)| is_kept(path))
+    pub(super) fn kept(&self) -> impl Iterator<Item = &NamedFile> {
+        self.files.iter().filter(|(path, _)| self.is_kept(path))
     }
 
-    fn others(&self) -> impl Iterator<Item = &(String, File)> {
-        self.files.iter().filter(|(path, _)| !is_kept(path))
+    pub(super) fn others(&self) -> impl Iterator<Item = &NamedFile> {
+        self.files.iter().filter(|(path, _)| !self.is_kept(path))
     }
 
-    fn test_data(&self) -> impl Iterator<Item = (Role, String, &File)> {
-        let paths: HashSet<_> = self.others().map(|(path, _)| path.as_str()).collect();
-        self.others().filter_map(move |(path, file)| {
-            // PCMS and Polygon have `01` with `01.a`.
-            let (role, key) = match path.strip_suffix(".a") {
-                Some(input) if paths.contains(input) => (Role::Answer, input.to_owned()),
-                _ if paths.contains(format!("{path}.a").as_str()) => (Role::Input, path.clone()),
-                _ => names::classify(path)?,
-            };
-            Some((role, key, file))
-        })
+    fn is_kept(&self, path: &str) -> bool {
+        let (top, below) = path.split_once('/').unwrap_or((path, ""));
+        let is_copied_directory = !below.is_empty() && COPIED_DIRECTORIES.contains(&top);
+        is_copied_directory || self.ini.is_some() && has(domjudge::COPIED, top)
+    }
+
+    fn pairing(&self) -> Pairing<'_> {
+        Pairing::of(self.others().collect())
     }
 
     /// Returns the testcases in natural order.
@@ -111,29 +112,7 @@ impl Folder {
                 path: skipped.path,
             });
         }
-        let mut by_key: BTreeMap<String, [Option<&File>; 2]> = BTreeMap::new();
-        for (role, key, file) in self.test_data() {
-            if let Some(other) = by_key.entry(key).or_default()[role as usize].replace(file) {
-                let other = tree.display_path(&other.path);
-                let rule = format!("has the same role as {}; remove one", other.display());
-                return Err(broken(tree, &file.path, &rule));
-            }
-        }
-        let mut pairs = Vec::new();
-        for (key, files) in by_key {
-            match files {
-                [Some(input), Some(answer)] => pairs.push(Pair { key, input, answer }),
-                // A compiler's output.
-                [None, Some(file)] if file.executable && file.path.ends_with("a.out") => {}
-                [Some(file), None] | [None, Some(file)] => {
-                    return Err(PackageError::Unpaired {
-                        path: tree.display_path(&file.path),
-                        is_input: files[0].is_some(),
-                    });
-                }
-                [None, None] => {}
-            }
-        }
+        let mut pairs = self.pairing().into_pairs(tree)?;
         if pairs.is_empty() {
             let rule = "contains no testcase, such as 1.in with 1.out";
             return Err(broken(tree, Path::new(""), rule));
@@ -149,9 +128,18 @@ impl Folder {
         tree: &PackageTree,
         linked: &[PathBuf],
         pairs: &[Pair<'_>],
+        flat: Option<&FlatProblem<'_>>,
     ) -> Result<ImportOrigin, PackageError> {
         let tests = pairs.iter().flat_map(|pair| [pair.input, pair.answer]);
-        let files = tests.chain(self.kept().map(|(_, file)| file));
+        let test_extensions: HashSet<_> = tests
+            .clone()
+            .filter_map(|file| ambiguous_extension(&file.path.to_string_lossy()))
+            .collect();
+        let checker = flat.map(FlatProblem::checker_files).unwrap_or_default();
+        let files = tests
+            .chain(self.kept().map(|(_, file)| file))
+            .chain(checker.iter().map(|(_, file)| file))
+            .chain(&self.ini);
         let used: HashSet<_> = files.map(|file| file.real.as_path()).collect();
         let root = tree.root().join(&self.top);
         let known = [OF_ALL_FORMATS, COPIED_NAMES].concat();
@@ -160,7 +148,11 @@ impl Folder {
             if let Ok(path) = Path::new(&file.path).strip_prefix(&self.top) {
                 file.path = path.to_string_lossy().into_owned();
             }
-            let role = file.resemblance_in_plain_folder();
+            let role = match ambiguous_extension(&file.path) {
+                Some(extension) if test_extensions.contains(&extension) => Some(Resemblance::Tests),
+                _ if flat.is_some() => file.likely_role(),
+                _ => file.resemblance_in_plain_folder(),
+            };
             unused.push(file.to_report_entry_among(role, &known, &root));
         }
         let nested = pairs.iter().filter_map(|pair| pair.key.split_once('/'));
@@ -169,7 +161,9 @@ impl Folder {
         // A directory with only `input.txt` and `output.txt` is one test.
         let problems = nested.filter(|(dir, rest)| !rest.is_empty() && !names::is_group(dir));
         let problems: BTreeSet<_> = problems.map(|(dir, _)| dir).collect();
-        let mut origin = ImportOrigin::new("plain", unused, &[]);
+        let warnings = flat.map(|flat| &flat.warnings[..]).unwrap_or_default();
+        let mut origin = ImportOrigin::new("plain", unused, warnings);
+        origin.absent = flat.map(FlatProblem::absent).unwrap_or_default();
         for file in pairs.iter().flat_map(|pair| [pair.input, pair.answer]) {
             let path = file.path.strip_prefix(&self.top).unwrap_or(&file.path);
             let read = || std::fs::read(&file.real);
@@ -196,15 +190,6 @@ fn strip_common_directory(pairs: &mut [Pair<'_>]) {
             pair.key.drain(..=end);
         }
     }
-}
-
-fn is_kept(path: &str) -> bool {
-    path.split_once('/')
-        .is_some_and(|(top, _)| COPIED_DIRECTORIES.contains(&top))
-}
-
-fn base_name(path: &str) -> &str {
-    path.rsplit('/').next().unwrap_or(path)
 }
 
 fn broken(tree: &PackageTree, path: &Path, rule: &str) -> PackageError {

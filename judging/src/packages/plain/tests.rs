@@ -1,5 +1,7 @@
 //! Converts folders in temporary directories and loads the results.
 
+mod flat;
+
 use std::os::unix::fs::{MetadataExt, PermissionsExt, symlink};
 
 use tempfile::TempDir;
@@ -55,10 +57,40 @@ fn input_and_answer_files_are_paired_by_common_naming_conventions() {
         ("all in (2).in", "all in (2).out", "1-all-in-2"),
         ("тест.in", "тест.out", "1"),
         ("data/1.in", "data/1.out", "1"),
+        ("SUM.INP", "sum.out", "1-SUM"),
+        ("1-sum.in", "1-sum.ok", "1-1-sum"),
+        ("1.in", "1.sol", "1"),
+        ("1.in", "1.a", "1"),
+        ("001.dat", "001.ans", "001"),
+        ("001.dat", "001.res", "001"),
+        ("01", "01.out", "01"),
+        ("test1.txt", "test1.ans", "1-test1"),
+        ("input1.in", "output1.out", "1"),
+        ("input/1.txt", "expected/1.txt", "1"),
+        ("test_in/big.txt", "test_out/big.txt", "1-big"),
+        ("test_in/1.in", "test_out/1.in", "1"),
+        ("log_in/1.inp", "log_in/1.ok", "1"),
     ] {
         let expected = format!("secret/{name}={input}+{answer}");
         check(&format!("{input}, {answer}"), &[&expected]);
     }
+}
+
+#[test]
+fn a_folder_for_each_test_is_one_problem() {
+    for top in ["Test", "0"] {
+        let paths = ["01/A.INP", "01/A.OUT", "02/A.INP", "02/A.OUT"];
+        let dir = folder(&paths.map(|path| format!("{top}{path}")).join(","));
+        let origin = convert_to_package(dir.path(), LIMIT).unwrap();
+        let checked = origin.check_no_verdict_affecting_loss("p", &Default::default());
+        checked.unwrap();
+        assert_eq!(load(dir.path()).unwrap().testcases.len(), 2);
+    }
+}
+
+#[test]
+fn a_usual_pair_outranks_other_files_with_its_stem() {
+    check("1.in, 1.out, 1.sol, 1.txt", &["secret/1=1.in+1.out"]);
 }
 
 #[test]
@@ -186,6 +218,13 @@ fn errors_name_the_file() {
         ("I.1, O.1, O.2", "/O.2 has no matching input file"),
         ("input/input0.txt", "/input/input0.txt has no matching"),
         ("1.in, 1.out, 1.ans", "/1.out: has the same role as"),
+        ("1.in, 1.ok, 1.sol", "/1.ok in the testcase of"),
+        ("1.dat, 1.inp, 1.ans", "/1.inp: has the same role as"),
+        ("1.in, 1.x, 1.y, 2.x", "its directory has 1.x, 1.y; name"),
+        ("1.in, 1.txt", "answer file; its directory has 1.txt"),
+        ("1/A.INP, 1/B.OUT", "input file; its directory has A.INP"),
+        ("1.in, main.py, notes.txt", "answer file; name each pair"),
+        ("sol2, sol2.out", "/sol2.out has no matching input file"),
     ] {
         check_refused(&folder(paths), expected);
     }
@@ -221,6 +260,9 @@ fn packages_and_other_folders_are_not_plain() {
         "problem.yaml, 1.in, 1.out",
         "data/secret/1.in, data/secret/1.ans",
         "sum/problem.yaml, sum/data/secret/1.in, sum/data/secret/1.ans",
+        "domjudge-problem.ini, data/secret/1.in, data/secret/1.ans",
+        "domjudge-problem.ini, a/domjudge-problem.ini, a/1.in, a/1.out",
+        "1.txt, 2.dat, main.res",
         "README.txt, main.cpp, out/Main.class",
     ] {
         assert!(!is_plain_test_folder(folder(paths).path()), "{paths}");
@@ -235,7 +277,8 @@ fn unused_files_that_could_change_verdicts_are_refused() {
         ("task.yaml", "task.yaml (looks like settings)"),
         ("problem.conf", "problem.conf (looks like settings)"),
         (".timelimit", ".timelimit (looks like settings)"),
-        ("2.inp, 2.res", "2.inp (looks like a test), 2.res"),
+        ("2.inp, 3.res", "2.inp (looks like a test), 3.res"),
+        ("a.inp, a.ok, b.inp", "b.inp (looks like a test)"),
         ("-2.in, -2.out", "-2.in (looks like a test)"),
         ("more.zip", "more.zip (looks like a test)"),
         (
