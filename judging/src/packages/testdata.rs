@@ -83,8 +83,8 @@ pub(super) fn read(context: &Context<'_>) -> Result<(Vec<TestGroup>, Vec<Testcas
     Ok((data.groups, data.testcases))
 }
 
-/// Returns whether the subdirectories of `secret` only sort the testcases of a scoring problem. They
-/// do if none has settings (2025-09, "Test data groups").
+/// Returns whether the subdirectories of `secret` only sort the testcases of a scoring problem.
+/// They do if none has settings (2025-09, "Test data groups").
 fn has_plain_directories(context: &Context<'_>, data: &Dir) -> Result<bool, PackageError> {
     let tree = context.tree;
     let has_scored_groups = context.metadata.kind.scoring
