@@ -79,7 +79,9 @@ export class ManagedProblem {
     onSaved?.();
     await this.load();
     if (changed === false) return news.show("Nothing changed", "wait");
-    news.show(warnings.length ? "Saved with warnings" : "Saved", warnings.length ? "warn" : "good");
+    // Nearly every typed testcase lacks its last line break. The page still lists the conversion.
+    const needsAttention = warnings.some((warning) => !warning.startsWith("converted to plain text"));
+    news.show(needsAttention ? "Saved with warnings" : "Saved", needsAttention ? "warn" : "good");
   }
 }
 
