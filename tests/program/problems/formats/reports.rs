@@ -33,12 +33,15 @@ fn every_import_gives_the_same_report() {
             ("spj.py", "print(1)"),
         ],
     );
+    let normalised = ["1.ans", "1.in", "2.ans", "2.in"].map(
+        |name| json!({"path": format!("data/secret/{name}"), "changes": "no last line break"}),
+    );
     let expected = json!({
         "format": "hydro", "scored": false, "testcases": 2, "samples": 0, "timeLimitsMs": [3000],
         "memoryLimitsBytes": [64 << 20], "comparisons": ["hydro"], "joinedFolders": [],
         "unused": [{"path": "spj.py", "looksLike": "checker"},
             {"path": "config.yml", "key": "typo"}],
-        "unusedCount": 2, "normalisedCount": 0, "missingTools": [],
+        "unusedCount": 2, "normalised": normalised, "normalisedCount": 4, "missingTools": [],
     });
     let half_right = root.join("spj.py");
     for (command, argument, codes, place) in [
