@@ -144,8 +144,8 @@ pub(super) async fn run(
     Ok(finding)
 }
 
-/// Prefers a small secret testcase whose answer is more than a line break or a placeholder. Returns
-/// its index, and whether its answer is a placeholder. Blocks.
+/// Prefers a small secret testcase whose answer is more than a line break or a word, which may be a
+/// placeholder. Returns its index, and whether its answer is a placeholder. Blocks.
 fn choose_testcase(package: &ProblemPackage) -> Option<(usize, bool)> {
     let placeholder = placeholders::find(package);
     let has_placeholder = |testcase: &Testcase| {
@@ -158,6 +158,7 @@ fn choose_testcase(package: &ProblemPackage) -> Option<(usize, bool)> {
         (
             testcase.answer_bytes < 2,
             has_placeholder(testcase),
+            placeholders::word_of(testcase).is_some(),
             testcase.is_sample,
             testcase.input_bytes + testcase.answer_bytes,
         )

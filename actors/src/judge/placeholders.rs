@@ -45,8 +45,8 @@ pub(super) fn has(testcase: &Testcase, word: &str) -> bool {
     word_of(testcase).is_some_and(|answer| answer == word)
 }
 
-/// Returns the answer in lower case, if it is one word and no number.
-fn word_of(testcase: &Testcase) -> Option<String> {
+/// Returns the answer in lower case, if it is one word and no number. Blocks.
+pub(super) fn word_of(testcase: &Testcase) -> Option<String> {
     if testcase.answer_bytes > MAX_WORD_BYTES {
         return None;
     }

@@ -401,6 +401,11 @@ class TestcaseGroup(TypedDict):
     scoring: NotRequired[GroupScoring | None]
 
 
+class LanguageFactors(TypedDict):
+    memory: NotRequired[float | None]
+    time: NotRequired[float | None]
+
+
 ExpectedVerdict: TypeAlias = Literal["AC", "WA", "TLE", "RTE"]
 
 
@@ -436,7 +441,9 @@ class ProblemBody(TypedDict):
     function: NotRequired[FunctionSignature | None]
     groups: NotRequired[list[TestcaseGroup] | None]
     id: NotRequired[str | None]
+    ignoreCase: NotRequired[bool | None]
     inputFile: NotRequired[str | None]
+    languageFactors: NotRequired[dict[str, LanguageFactors] | None]
     languages: NotRequired[list[str] | None]
     memoryLimitBytes: NotRequired[int | None]
     name: NotRequired[str | None]
@@ -505,6 +512,7 @@ class ProblemReport(TypedDict):
 class UploadedView(TypedDict):
     changed: NotRequired[bool]
     created: bool
+    dryRun: NotRequired[bool]
     format: Format
     hash: str
     id: str
@@ -594,6 +602,7 @@ class ProblemView(TypedDict):
     starterCode: NotRequired[dict[str, str]]
     statements: NotRequired[list[StatementView]]
     submitAnswer: NotRequired[bool]
+    syncedSourceHash: NotRequired[str | None]
     testcaseCount: int
     timeLimitMs: NotRequired[float | None]
     type: str

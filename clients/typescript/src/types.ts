@@ -367,7 +367,7 @@ export type ErasureView = {
   user: string;
   workspaces: number;
 };
-export type ErrorCode = "invalid_id" | "invalid_message_id" | "invalid_property" | "invalid_request" | "malformed_json" | "not_persistent" | "unknown_type" | "missing_user_id" | "unauthorized" | "contest_not_started" | "contest_over" | "contest_paused" | "no_tries_left" | "forbidden" | "forbidden_origin" | "forbidden_reply_to" | "forbidden_tenant" | "contest_not_found" | "not_found" | "problem_not_found" | "submission_not_found" | "version_not_found" | "method_not_allowed" | "request_timeout" | "already_executed" | "already_judged" | "conflict" | "id_conflict" | "idempotency_conflict" | "import_cancelled" | "problem_in_use" | "problem_not_uploaded" | "expired" | "contest_changed" | "precondition_failed" | "problem_changed" | "body_too_large" | "package_too_large" | "quota_disk" | "source_too_large" | "unsupported_media_type" | "invalid_file_name" | "invalid_problem_id" | "invalid_source" | "language_unavailable" | "problem_not_in_contest" | "unknown_contest" | "unknown_language" | "unknown_problem" | "unknown_team" | "quota_day" | "quota_minute" | "rate_limited" | "rate_limited_address" | "too_many_logins" | "too_many_messages" | "too_many_topics" | "too_many_workspaces" | "internal" | "broker_unavailable" | "busy" | "draining" | "import_failed" | "issuer_unavailable" | "object_store_unavailable" | "overloaded" | "problem_unavailable" | "replica_behind" | "store_busy" | "store_failed" | "store_full" | "store_timeout" | "store_unavailable" | "too_many_bodies" | "too_many_clients" | "too_many_sessions" | "wait_too_long" | "wall_unavailable" | "workspaces_unavailable" | "package_archive_deceitful" | "package_archive_entry" | "package_archive_invalid" | "package_archive_too_large" | "package_archive_unreadable" | "package_build" | "package_directory_unreadable" | "package_duplicate_id" | "package_escaping_link" | "package_foreign" | "package_invalid_value" | "package_invalid_yaml" | "package_limits" | "package_link_loop" | "package_misnamed" | "package_missing_answer" | "package_missing_input" | "package_no_testcases" | "package_no_time_limit" | "package_no_validator" | "package_not_found" | "package_packed" | "package_program" | "package_rule" | "package_special_file" | "package_too_deep" | "package_unknown_format" | "package_unreadable" | "package_unsupported" | "package_validator_flags" | "package_version_changed" | "package_version_missing";
+export type ErrorCode = "invalid_id" | "invalid_message_id" | "invalid_property" | "invalid_request" | "malformed_json" | "not_persistent" | "unknown_type" | "missing_user_id" | "unauthorized" | "contest_not_started" | "contest_over" | "contest_paused" | "no_tries_left" | "forbidden" | "forbidden_origin" | "forbidden_reply_to" | "forbidden_tenant" | "contest_not_found" | "not_found" | "problem_not_found" | "submission_not_found" | "version_not_found" | "method_not_allowed" | "request_timeout" | "already_executed" | "already_judged" | "conflict" | "id_conflict" | "idempotency_conflict" | "import_cancelled" | "problem_edited" | "problem_in_use" | "problem_not_uploaded" | "expired" | "contest_changed" | "precondition_failed" | "problem_changed" | "body_too_large" | "package_too_large" | "quota_disk" | "source_too_large" | "unsupported_media_type" | "invalid_file_name" | "invalid_problem_id" | "invalid_source" | "language_unavailable" | "problem_not_in_contest" | "unknown_contest" | "unknown_language" | "unknown_problem" | "unknown_team" | "quota_day" | "quota_minute" | "rate_limited" | "rate_limited_address" | "too_many_logins" | "too_many_messages" | "too_many_topics" | "too_many_workspaces" | "internal" | "broker_unavailable" | "busy" | "draining" | "import_failed" | "issuer_unavailable" | "object_store_unavailable" | "overloaded" | "problem_unavailable" | "replica_behind" | "store_busy" | "store_failed" | "store_full" | "store_timeout" | "store_unavailable" | "too_many_bodies" | "too_many_clients" | "too_many_sessions" | "wait_too_long" | "wall_unavailable" | "workspaces_unavailable" | "package_archive_deceitful" | "package_archive_entry" | "package_archive_invalid" | "package_archive_too_large" | "package_archive_unreadable" | "package_build" | "package_directory_unreadable" | "package_duplicate_id" | "package_escaping_link" | "package_foreign" | "package_invalid_value" | "package_invalid_yaml" | "package_limits" | "package_link_loop" | "package_misnamed" | "package_missing_answer" | "package_missing_input" | "package_no_testcases" | "package_no_time_limit" | "package_no_validator" | "package_not_found" | "package_packed" | "package_program" | "package_rule" | "package_special_file" | "package_too_deep" | "package_unknown_format" | "package_unreadable" | "package_unsupported" | "package_validator_flags" | "package_version_changed" | "package_version_missing";
 export type ErrorBody = {
   code: ErrorCode | string;
   field?: string | null;
@@ -464,6 +464,10 @@ export type TestcaseGroup = {
   points: number;
   scoring?: GroupScoring | null;
 };
+export type LanguageFactors = {
+  memory?: number | null;
+  time?: number | null;
+};
 export type ExpectedVerdict = "AC" | "WA" | "TLE" | "RTE";
 export type Solution = {
   language: string;
@@ -492,7 +496,9 @@ export type ProblemBody = {
   function?: FunctionSignature | null;
   groups?: Array<TestcaseGroup> | null;
   id?: string | null;
+  ignoreCase?: boolean | null;
   inputFile?: string | null;
+  languageFactors?: Record<string, LanguageFactors> | null;
   languages?: Array<string> | null;
   memoryLimitBytes?: number | null;
   name?: string | null;
@@ -551,6 +557,7 @@ export type ProblemReport = {
 export type UploadedView = {
   changed?: boolean;
   created: boolean;
+  dryRun?: boolean;
   format: Format;
   hash: string;
   id: string;
@@ -630,6 +637,7 @@ export type ProblemView = {
   starterCode?: Record<string, string>;
   statements?: Array<StatementView>;
   submitAnswer?: boolean;
+  syncedSourceHash?: string | null;
   testcaseCount: number;
   timeLimitMs?: number | null;
   type: string;

@@ -130,8 +130,10 @@ fn checker_that_needs_no_answer_is_accepted_unless_it_is_broken() {
         case("", &files, refusal)
     };
     let sample = [("data/sample/1.in", "3\n"), ("data/sample/1.ans", "4\n")];
+    let another_word = [sample[0], sample[1], ("data/secret/2.ans", "last\n")];
     check(&[
         with("whatever\n", adds, &[], None),
+        with("first\n", adds, &another_word, None),
         with("whatever\n", "exit 42", &[], Some("accepts an")),
         with("whatever\n", "exit 1", &[], Some("the checker fails")),
         with("whatever\n", "exit 43", &sample, Some("rejects the jury's")),
