@@ -139,7 +139,7 @@ impl PartHashes {
         self.0.values().any(|own| *own == Some(part))
     }
 
-    /// Returns these hashes for the parts that `is_kept` selects, and those of `other` for the rest.
+    /// Returns these hashes for the parts that `is_kept` selects, and else those of `other`.
     #[must_use]
     pub fn completed_from(mut self, other: &Self, is_kept: impl Fn(Part) -> bool) -> Self {
         self.0.retain(|_, part| part.is_some_and(&is_kept));

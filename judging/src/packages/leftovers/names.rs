@@ -64,7 +64,8 @@ pub fn misread_file(path: String, known: &KnownNames, root: &Path) -> Option<Unu
     entry.looks_like.map(|_| entry)
 }
 
-/// Returns the remedy if a misnamed path or a flat layout may be why no test was found in `root`. Blocks.
+/// Returns the remedy if a misnamed path or a flat layout may be why no test was found in `root`.
+/// Blocks.
 pub(in crate::packages) fn remedy_for_missing_tests(root: &Path) -> Option<String> {
     if root.join(INI_FILE).is_file() && is_plain_test_folder(root) {
         return Some("move its tests there, or upload it, which converts it".to_owned());

@@ -42,7 +42,7 @@ impl Site {
         assert_eq!(versions(), before);
     }
 
-    /// Uploads a directory as the release 0.6.0 synchronised it, which kept the parts that it lacks.
+    /// Uploads a directory as 0.6.0 synchronised it, which kept the parts that it lacks.
     fn sync_keeping_parts(&self, id: &str) {
         let dir = self.dir().join(id);
         let elsewhere = tempfile::tempdir().unwrap();

@@ -1,5 +1,5 @@
-//! After random edits of a folder and of a server, a sync that succeeds leaves what an upload of the
-//! folder gives on a server that lacks the problem. One that must be refused changes nothing.
+//! After random edits of a folder and of a server, a sync that succeeds leaves what an upload of
+//! the folder gives on a server that lacks the problem. One that must be refused changes nothing.
 //!
 //! Intended differences, which these edits do not touch: a sync keeps the visibility and
 //! `showFailedTestcase`, which are no part of a version, and the version of JavaScript's priority
