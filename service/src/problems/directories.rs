@@ -89,8 +89,11 @@ impl Service {
         self.access().wait_for_cluster_changes().await?;
         for id in self.problems.library.problems_with_overridden_directories() {
             match retrying(|| self.adopt_directory(&id)).await {
-                // The directory has changed again since it was read. The next start reads it anew.
-                Err(Refusal::Problem(error @ ProblemError::Package { .. })) => {
+                // The directory has changed again since it was read, or a contest's rules refuse
+                // it. The next start reads it anew.
+                Err(
+                    error @ (Refusal::Problem(ProblemError::Package { .. }) | Refusal::Conflict(_)),
+                ) => {
                     tracing::error!(problem = %id, %error, "a changed directory cannot be stored");
                 }
                 result => result?,
