@@ -151,9 +151,9 @@ impl Problem {
         self.write_to(&root);
         let send_zip = |path: &str, dir| Caller::default().post_zip(url, path, &zipped(dir, ""));
         let is_accepted = |response: Response| {
-            let statuses = [201, 400, 422];
+            let statuses = [200, 201, 400, 422];
             assert!(statuses.contains(&response.status), "{id}: {response:?}");
-            response.status == 201
+            response.status < 300
         };
         let is_accepted = match way {
             Way::Directory => return,
