@@ -272,6 +272,18 @@ impl ProblemLibrary {
         })
     }
 
+    /// Renews the cached reading of a converted copy after its trial, which may have linked its
+    /// files. That changes their times, so the next start would read all test data. Blocks.
+    pub fn cache_tried_copy(&self, package: &ProblemPackage) {
+        if !Originals::beside(&package.root).exist() {
+            return;
+        }
+        let leniency = AllowedDeviations::for_imported();
+        let cache = &self.shared.cache;
+        // After a failure, the next start reads it again.
+        let _ = cache.reload(&package.root, &leniency, &package.known_files);
+    }
+
     /// Returns a converted copy with its original test data. Blocks.
     pub(super) fn unconverted(
         &self,

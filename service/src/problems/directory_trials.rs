@@ -193,6 +193,7 @@ impl Service {
         let package = Arc::clone(package);
         let applying = blocking(move || {
             library.end_trial(&package, &outcome);
+            library.cache_tried_copy(&package);
             Ok(())
         });
         if applying.await.is_ok() && self.problems.library.is_uploaded(id) {

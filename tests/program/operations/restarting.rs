@@ -40,6 +40,8 @@ fn unchanged_test_data_is_not_read_and_changed_data_is_noticed() {
         ..Options::default()
     });
     assert!(bytes_read(&server) > INPUT_BYTES);
+    // The verdict waits for the trial of the conversion, which links the files of the copy.
+    assert_eq!(verdict(&server, "own"), "AC");
     let archive = zipped(&dir.path().join("own"), "");
     let path = "/api/v1/problems?id=sent";
     let sent = post_bytes(server.url(), path, &archive, "application/zip", &[]);
