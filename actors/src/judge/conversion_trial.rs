@@ -49,6 +49,10 @@ pub async fn choose(
     original_root: &Path,
     run: impl AsyncFn(&Arc<ProblemPackage>, &TrialTask) -> TrialResult,
 ) -> Result<Choice, PackageError> {
+    // A request that needs no trial must not wait, or it could become a job.
+    if !Originals::beside(&converted.root).exist() {
+        return Ok(Choice::Converted { warning: None });
+    }
     let testcases = with_originals(converted, |originals, package| {
         Ok(originals.testcases(package))
     });
