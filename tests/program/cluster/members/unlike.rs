@@ -90,6 +90,8 @@ fn host_without_the_language_of_the_checker_passes_the_job_on() {
     std::fs::create_dir(root.join("output_validators")).unwrap();
     let checker = "os.exit(io.read('n') == 42 and 42 or 43)\n";
     std::fs::write(root.join("output_validators/check.lua"), checker).unwrap();
+    // Without the waiver, the submission would wait for the trial and get no job yet.
+    std::fs::write(root.join("gavel.yaml"), "waive: [output_validators]\n").unwrap();
     let languages = fixture.dir.join("languages");
     std::fs::create_dir(&languages).unwrap();
     let lua = concat!(env!("CARGO_MANIFEST_DIR"), "/sandboxes/languages/lua.toml");
