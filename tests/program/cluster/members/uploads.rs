@@ -24,7 +24,9 @@ pub(super) fn upload(fixture: &Fixture, gateway: &Member, problem: &str, answer:
         .join(&gateway.start.name)
         .join(answer);
     let package = Package::new(&dir, problem, 64);
-    package.testcase("secret/01", "20 22\n", answer);
+    // A conversion would need a judgehost for its trial.
+    let answer = format!("{}\n", answer.trim_end());
+    package.testcase("secret/01", "20 22\n", &answer);
     let archive = zipped(&dir.join(problem), "");
     let path = format!("{PROBLEMS}?id={problem}");
     let made = post_bytes(gateway.url(), &path, &archive, "application/zip", &[]);
