@@ -56,7 +56,8 @@ impl Upgraded {
     fn upload_again(&self, problem: &str) -> Value {
         let archive = std::fs::read(self.dir.path().join(format!("{problem}.zip"))).unwrap();
         let path = format!("/api/v1/problems?id={problem}");
-        let (url, headers) = (self.server.url(), self.operator.headers());
+        let url = self.server.url();
+        let headers = self.operator.headers();
         let response = post_bytes(url, &path, &archive, "application/zip", &headers);
         assert!(response.status < 300, "{response:?}");
         response.json()["hash"].take()
