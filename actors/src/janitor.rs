@@ -14,12 +14,14 @@ mod scan;
 #[cfg(test)]
 mod tests;
 
+use std::sync::Arc;
 use std::time::Duration;
 
-use actix::prelude::*;
+use tokio::sync::Notify;
 use store::event_log::LogError;
 use store::retention::policy::RetentionConfig;
-use supervision::impl_supervision_handlers;
+
+use supervision::jobs::{Job, Next, PassError, Schedule};
 
 pub use self::cleaner::{Cleaner, ExpiryStream, UnsentVerdicts};
 pub use self::clock_jump::check_clock_jump;
@@ -38,116 +40,109 @@ pub struct CleanupReport {
     pub artifacts: usize,
 }
 
-/// The actor that runs the cleanup passes.
+/// The jobs of the janitor.
 pub struct Janitor {
-    every: Duration,
-    cleaner: Cleaner,
-    /// Set while a pass runs, so that two never overlap.
-    busy: bool,
-    /// The same for erasures, which do not wait for a long pass.
-    erasing: bool,
-    /// The same for [`Cleaner::coordinate_expiry`].
-    coordinating: bool,
-    /// Whether this server decided about expiry at the last check.
-    has_decided: bool,
+    /// Deletes expired submissions and unused files.
+    pub cleanup: CleanupJob,
+    /// Deletes erased submissions. It does not wait for a long cleanup.
+    pub erasures: ErasedSubmissionsJob,
+    /// Takes part in the decisions of a cluster about expiry.
+    pub expiry: ExpiryJob,
 }
 
 impl Janitor {
-    /// Creates a janitor.
+    /// Creates the jobs.
     #[must_use]
     pub fn new(config: &RetentionConfig, cleaner: Cleaner) -> Self {
+        let taken_over = Arc::new(Notify::new());
         Self {
-            every: Duration::from_secs(config.every_seconds.max(1)),
-            has_decided: cleaner.stream.is_none(),
-            cleaner,
-            busy: false,
-            erasing: false,
-            coordinating: false,
+            cleanup: CleanupJob {
+                cleaner: cleaner.clone(),
+                interval: Duration::from_secs(config.every_seconds.max(1)),
+                taken_over: Arc::clone(&taken_over),
+            },
+            erasures: ErasedSubmissionsJob(cleaner.clone()),
+            expiry: ExpiryJob {
+                has_decided: cleaner.stream.is_none(),
+                cleaner,
+                taken_over,
+            },
         }
     }
 }
 
-impl Actor for Janitor {
-    type Context = Context<Self>;
+/// See [`Janitor::cleanup`].
+#[derive(Clone)]
+pub struct CleanupJob {
+    cleaner: Cleaner,
+    interval: Duration,
+    /// Signals that this gateway has begun to decide about expiry.
+    taken_over: Arc<Notify>,
+}
 
-    fn started(&mut self, ctx: &mut Self::Context) {
-        ctx.run_interval(self.every, Self::begin);
-        ctx.run_interval(CHECK_INTERVAL, Self::erase);
-        ctx.run_interval(CHECK_INTERVAL, Self::coordinate);
-        self.begin(ctx);
+impl Job for CleanupJob {
+    fn schedule(&self) -> Schedule {
+        Schedule::every(self.interval)
+    }
+
+    async fn pass(&mut self) -> Result<Next, PassError> {
+        let swept = clean_up(&self.cleaner).await?;
+        if swept != CleanupReport::default() {
+            tracing::info!(?swept, "the janitor cleaned up");
+        }
+        Ok(Next::Interval)
+    }
+
+    async fn work_arrives(&mut self) {
+        self.taken_over.notified().await;
     }
 }
 
-impl Supervised for Janitor {
-    fn restarting(&mut self, _: &mut Self::Context) {
-        self.busy = false;
-        self.erasing = false;
-        self.coordinating = false;
+/// See [`Janitor::erasures`].
+#[derive(Clone)]
+pub struct ErasedSubmissionsJob(Cleaner);
+
+impl Job for ErasedSubmissionsJob {
+    fn schedule(&self) -> Schedule {
+        Schedule::every(CHECK_INTERVAL)
+    }
+
+    async fn pass(&mut self) -> Result<Next, PassError> {
+        if self.0.has_erasures()? {
+            self.0.advance_erasures().await?;
+        }
+        Ok(Next::Interval)
     }
 }
 
-impl Janitor {
-    fn erase(&mut self, ctx: &mut Context<Self>) {
-        let cleaner = self.cleaner.clone();
-        if self.erasing || !cleaner.has_erasures().unwrap_or(false) {
-            return;
-        }
-        self.erasing = true;
-        let erasing = async move { cleaner.advance_erasures().await };
-        ctx.spawn(erasing.into_actor(self).map(|outcome, janitor, _| {
-            janitor.erasing = false;
-            if let Err(error) = outcome {
-                tracing::warn!(%error, "failed to delete erased data; retrying");
-            }
-        }));
+/// See [`Janitor::expiry`].
+#[derive(Clone)]
+pub struct ExpiryJob {
+    cleaner: Cleaner,
+    /// Whether this server decided about expiry in the last pass.
+    has_decided: bool,
+    taken_over: Arc<Notify>,
+}
+
+impl Job for ExpiryJob {
+    fn schedule(&self) -> Schedule {
+        Schedule::every(CHECK_INTERVAL).first_after(CHECK_INTERVAL)
     }
 
-    fn coordinate(&mut self, ctx: &mut Context<Self>) {
-        if std::mem::replace(&mut self.coordinating, true) {
-            return;
-        }
-        // A new leader does not wait for its timer, because leaders may change more often.
+    async fn pass(&mut self) -> Result<Next, PassError> {
         let decides = self.cleaner.decides_by_age();
-        let has_taken_over = decides && !self.has_decided && !self.busy;
-        self.has_decided = decides;
-        let cleaner = self.cleaner.clone();
-        let work = async move {
-            cleaner.coordinate_expiry().await?;
-            if has_taken_over {
-                cleaner.check_clock().await?;
-                cleaner.delete_expired().await?;
-            }
-            Ok::<_, LogError>(())
-        };
-        ctx.spawn(work.into_actor(self).map(|outcome, janitor, _| {
-            janitor.coordinating = false;
-            if let Err(error) = outcome {
-                tracing::debug!(%error, "failed to coordinate the cleanup; retrying");
-            }
-        }));
-    }
-
-    fn begin(&mut self, ctx: &mut Context<Self>) {
-        if self.busy {
-            return;
+        self.cleaner.coordinate_expiry().await?;
+        // A new leader does not wait for its timer, because leaders may change more often.
+        if decides && !self.has_decided {
+            self.taken_over.notify_one();
         }
-        self.busy = true;
-        let pass = pass(self.cleaner.clone());
-        ctx.spawn(pass.into_actor(self).map(|outcome, janitor, _| {
-            janitor.busy = false;
-            match outcome {
-                Ok(swept) if swept != CleanupReport::default() => {
-                    tracing::info!(?swept, "the janitor cleaned up")
-                }
-                Ok(_) => {}
-                Err(error) => tracing::warn!(%error, "the janitor's cleanup failed; retrying in the next pass"),
-            }
-        }));
+        self.has_decided = decides;
+        Ok(Next::Interval)
     }
 }
 
 /// Runs one complete cleanup pass.
-async fn pass(cleaner: Cleaner) -> Result<CleanupReport, LogError> {
+async fn clean_up(cleaner: &Cleaner) -> Result<CleanupReport, LogError> {
     cleaner.check_clock().await?;
     for reason in cleaner.store.retention_hold_reasons() {
         tracing::warn!(
@@ -166,32 +161,3 @@ async fn pass(cleaner: Cleaner) -> Result<CleanupReport, LogError> {
     metrics::gauge!("gavel_store_bytes").set(cleaner.store.bytes_on_disk() as f64);
     Ok(swept)
 }
-
-/// Requests a cleanup pass now. The response is sent when it has finished.
-#[derive(Clone, Copy, Debug, Message)]
-#[rtype(result = "Result<CleanupReport, LogError>")]
-pub struct RunCleanup;
-
-impl Handler<RunCleanup> for Janitor {
-    type Result = ResponseFuture<Result<CleanupReport, LogError>>;
-
-    fn handle(&mut self, _: RunCleanup, _: &mut Self::Context) -> Self::Result {
-        Box::pin(pass(self.cleaner.clone()))
-    }
-}
-
-/// Requests that the submissions of erased users are deleted now.
-#[derive(Clone, Copy, Debug, Message)]
-#[rtype(result = "Result<(), LogError>")]
-pub struct RunErasures;
-
-impl Handler<RunErasures> for Janitor {
-    type Result = ResponseFuture<Result<(), LogError>>;
-
-    fn handle(&mut self, _: RunErasures, _: &mut Self::Context) -> Self::Result {
-        let cleaner = self.cleaner.clone();
-        Box::pin(async move { cleaner.advance_erasures().await })
-    }
-}
-
-impl_supervision_handlers!(Janitor);

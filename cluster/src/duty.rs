@@ -2,14 +2,15 @@
 //! webhooks. The leader does. If the leader does not keep up with the stream, the other gateways
 //! stand in for it, so such work must be safe to repeat.
 
-use actors::format_error_chain;
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::LocalBoxFuture;
 use parking_lot::Mutex;
 use store::event_log::EventLog;
 
+use supervision::jobs::{Job, Next, PassError, Schedule};
 use crate::gateway::{LeaderState, Members};
 use crate::rules::Millis;
 use crate::stream_log::StreamLog;
@@ -20,8 +21,9 @@ pub(crate) const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 const STAND_IN_AFTER: Millis = 15_000;
 /// The maximum lag behind the stream at which the stored cursors are known to be recent.
 const MAX_LAG: Duration = Duration::from_secs(5);
-/// The delay before work that failed begins again.
-const RETRY_DELAY: Duration = Duration::from_secs(1);
+/// Endless work that has not failed for this long has completed a pass. It is longer than the
+/// timeouts that usually end such work.
+const ENDLESS_PASS: Duration = Duration::from_secs(12);
 
 /// Tracks whether this process is on duty. The default is that of a single server, which always is.
 #[derive(Clone, Default)]
@@ -73,23 +75,32 @@ impl LeaderDuty {
             .is_none_or(|duty| duty.is_on() && duty.log.lag().is_some_and(|lag| lag <= MAX_LAG))
     }
 
-    /// Runs `work` whenever this process is on duty, and again after it fails. Never returns.
-    pub async fn run<F, E>(&self, task: &'static str, work: impl Fn() -> F)
+    /// Restricts a job to the times at which this process is on duty.
+    pub fn restrict<J: Job>(&self, job: J) -> LeaderJob<J> {
+        LeaderJob {
+            duty: self.clone(),
+            job,
+        }
+    }
+
+    /// Makes a job of work that ends only with an error, such as following the log. `start` is
+    /// called whenever the duty begins, and after each failure.
+    pub fn endless<F, E>(&self, start: impl Fn() -> F + 'static) -> EndlessLeaderJob
     where
-        F: Future<Output = Result<Infallible, E>>,
-        E: std::error::Error,
+        F: Future<Output = Result<Infallible, E>> + 'static,
+        E: Into<PassError>,
     {
-        loop {
-            while !self.may_begin_leader_work() {
-                tokio::time::sleep(CHECK_INTERVAL).await;
-            }
-            tokio::select! {
-                () = self.ends() => {}
-                Err(error) = work() => {
-                    tracing::warn!(task, error = format_error_chain(&error), "a task failed; retrying");
-                    tokio::time::sleep(RETRY_DELAY).await;
-                }
-            }
+        let start = move || -> EndlessWork {
+            let work = start();
+            Box::pin(async move {
+                let Err(error) = work.await;
+                error.into()
+            })
+        };
+        EndlessLeaderJob {
+            duty: self.clone(),
+            start: Box::new(start),
+            work: None,
         }
     }
 
@@ -105,6 +116,65 @@ impl LeaderDuty {
         tokio::select! {
             () = off_duty => {}
             () = replica.log.history_lost() => {}
+        }
+    }
+}
+
+/// See [`LeaderDuty::restrict`].
+#[derive(Clone)]
+pub struct LeaderJob<J> {
+    duty: LeaderDuty,
+    job: J,
+}
+
+impl<J: Job> Job for LeaderJob<J> {
+    fn schedule(&self) -> Schedule {
+        self.job.schedule()
+    }
+
+    async fn pass(&mut self) -> Result<Next, PassError> {
+        if !self.duty.may_begin_leader_work() {
+            return Ok(Next::After(CHECK_INTERVAL));
+        }
+        tokio::select! {
+            () = self.duty.ends() => Ok(Next::After(CHECK_INTERVAL)),
+            result = self.job.pass() => result,
+        }
+    }
+
+    async fn work_arrives(&mut self) {
+        self.job.work_arrives().await;
+    }
+}
+
+type EndlessWork = LocalBoxFuture<'static, PassError>;
+
+/// See [`LeaderDuty::endless`].
+pub struct EndlessLeaderJob {
+    duty: LeaderDuty,
+    start: Box<dyn Fn() -> EndlessWork>,
+    /// It goes on from one pass to the next.
+    work: Option<EndlessWork>,
+}
+
+impl Job for EndlessLeaderJob {
+    fn schedule(&self) -> Schedule {
+        Schedule::every(CHECK_INTERVAL)
+    }
+
+    async fn pass(&mut self) -> Result<Next, PassError> {
+        let mut work = match self.work.take() {
+            Some(work) => work,
+            None if self.duty.may_begin_leader_work() => (self.start)(),
+            None => return Ok(Next::Interval),
+        };
+        tokio::select! {
+            () = self.duty.ends() => Ok(Next::Interval),
+            error = &mut work => Err(error),
+            () = tokio::time::sleep(ENDLESS_PASS) => {
+                self.work = Some(work);
+                Ok(Next::After(Duration::ZERO))
+            }
         }
     }
 }
@@ -129,6 +199,24 @@ impl Replica {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn endless_work_goes_on_through_passes_and_starts_again_after_a_failure() {
+        let starts = std::rc::Rc::new(std::cell::Cell::new(0));
+        let counted = starts.clone();
+        let mut job = LeaderDuty::default().endless(move || {
+            counted.set(counted.get() + 1);
+            async {
+                tokio::time::sleep(ENDLESS_PASS.mul_f32(1.5)).await;
+                Err(std::fmt::Error)
+            }
+        });
+        assert!(job.pass().await.is_ok());
+        assert_eq!(job.pass().await, Err(std::fmt::Error.into()));
+        assert_eq!(starts.get(), 1);
+        assert!(job.pass().await.is_ok());
+        assert_eq!(starts.get(), 2);
+    }
 
     #[test]
     fn gateway_takes_over_a_duty_only_while_the_leader_lags_or_is_missing() {

@@ -37,9 +37,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 pub use barrier::{ReadBarrier, StaleReason};
-pub use broken_files::BrokenFileReporter;
+pub use broken_files::{BrokenFileReporter, BrokenFilesJob};
 pub use copies::VersionReplicator;
-pub use languages::{ClusterLanguages, LanguageTable};
+pub use languages::{ClusterLanguages, LanguageRecordsJob, LanguageTable};
 pub use leader::LeaderState;
 pub use listed::{ToolchainMismatch, ToolchainVersions, is_same_version};
 pub use live::{

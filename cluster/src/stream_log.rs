@@ -66,7 +66,7 @@ use echoes::Echoes;
 pub use expiring::StreamExpiry;
 pub use handover::{RevocationReplayRequest, RevocationReplayer};
 pub use joining::PeerHistoryAccess;
-pub use padding::pad_periodically;
+pub use padding::PaddingJob;
 pub(crate) use status::Attachment;
 pub use status::ReplicaStatus;
 pub use summary::Agreement;

@@ -43,6 +43,19 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: gavel_task_failing{job="gavel",instance="a",task="erasures"}
+        values: 0 1x5 0x3 1x20
+    alert_rule_test:
+      - {eval_time: 12m, alertname: GavelTaskFailing, exp_alerts: []}
+      - eval_time: 22m
+        alertname: GavelTaskFailing
+        exp_alerts:
+          - exp_labels: {job: gavel, instance: a, task: erasures, severity: warning}
+            exp_annotations:
+              summary: The background task erasures keeps failing.
+
+  - interval: 1m
+    input_series:
       - series: gavel_pool_ready{job="gavel",instance="a",pool="container",scope="cluster",priority="normal"}
         values: 60x30
       - series: gavel_pool_deferred{job="gavel",instance="a",pool="container",scope="cluster"}

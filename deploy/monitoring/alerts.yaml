@@ -31,6 +31,13 @@ groups:
         annotations:
           summary: The canary is not judged correctly.
 
+      - alert: GavelTaskFailing
+        expr: gavel_task_failing == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The background task {{ $labels.task }} keeps failing.
+
       - alert: GavelGatewaysDisagree
         expr: gavel_agreement_age_seconds > 120 or gavel_stores_set_aside > 0
         for: 5m

@@ -59,6 +59,8 @@ pub use self::clarifications::{
 pub(crate) use self::editing::check_provisional;
 pub(crate) use self::erasing::erase_teams;
 pub use self::exporting::{Export, ExportFile, ExportQuery};
+pub use self::files::ContestFilesJob;
+pub use self::missing_files::MissingFilesJob;
 pub use self::importing::{ImportOptions, ImportReport, ImportSource, PreparedImport};
 pub use self::listing::{ContestQuery, TeamList, TeamQuery};
 pub use self::members::{MemberChange, TeamMembers};

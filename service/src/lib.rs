@@ -32,6 +32,7 @@ pub mod workspaces;
 
 pub use self::access::caller::{Caller, Rights, Role, Scope};
 pub use self::jury::evidence::TestcaseFile;
+pub use self::migrations::{MigrationsJob, StartupRecordsJob};
 pub use self::operations::status::StoreView;
 pub use self::parts::{Service, ServiceDependencies};
 pub use self::problems::statements::{

@@ -3,19 +3,15 @@
 //! Each gateway takes every step, once it has caught up. A step changes replicated data only
 //! through the stream, so all gateways end equal.
 
-use std::time::Duration;
+use std::sync::Arc;
 
 use cluster::cursor::Cursor;
 use cluster::outbound::REPLY_CURSOR;
 use store::Migration;
 use store::records::{Records, without_hook};
 
+use supervision::jobs::{Job, Next, PassError, Schedule};
 use crate::{Refusal, Service, ServiceDependencies};
-
-/// The delay after a failure.
-const RETRY_DELAY: Duration = Duration::from_secs(1);
-/// A gateway fails until it has its broker, so only one of this many failures is logged.
-const FAILURES_PER_WARNING: u32 = 60;
 
 pub(crate) struct MigrationParts {
     records: Records,
@@ -32,27 +28,45 @@ impl MigrationParts {
     }
 }
 
-impl Service {
-    /// Takes all steps as soon as that is possible. It also records what this start has found: the
-    /// problems of contests, versions without a record, and changed directories.
-    pub async fn migrate(&self) {
+/// Takes all steps as soon as that is possible.
+#[derive(Clone)]
+pub struct MigrationsJob(pub Arc<Service>);
+
+impl Job for MigrationsJob {
+    fn schedule(&self) -> Schedule {
+        Schedule::on_demand()
+    }
+
+    async fn pass(&mut self) -> Result<Next, PassError> {
         let last = Migration::ALL[Migration::ALL.len() - 1];
-        tokio::join!(
-            until_done(|| self.prepare_identities()),
-            until_done(|| self.record_taken_problems()),
-            until_done(|| self.adopt_versions()),
-            until_done(|| self.adopt_changed_directories()),
-            self.await_migration(last),
+        self.0.migrate_through(last).await?;
+        Ok(Next::WhenWorkArrives)
+    }
+}
+
+/// Records what this start has found: the problems of contests, and versions without a record.
+#[derive(Clone)]
+pub struct StartupRecordsJob(pub Arc<Service>);
+
+impl Job for StartupRecordsJob {
+    fn schedule(&self) -> Schedule {
+        Schedule::on_demand()
+    }
+
+    async fn pass(&mut self) -> Result<Next, PassError> {
+        let (bound, taken, adopted) = tokio::join!(
+            self.0.prepare_identities(),
+            self.0.record_taken_problems(),
+            self.0.adopt_versions(),
         );
+        bound.and(taken).and(adopted)?;
+        Ok(Next::WhenWorkArrives)
     }
+}
 
-    /// Returns when a step is complete.
-    pub async fn await_migration(&self, step: Migration) {
-        until_done(|| self.migrate_through(step)).await;
-    }
-
+impl Service {
     /// Takes the steps up to `last` that are not complete.
-    pub(crate) async fn migrate_through(&self, last: Migration) -> Result<(), Refusal> {
+    pub async fn migrate_through(&self, last: Migration) -> Result<(), Refusal> {
         let store = self.migrations.records.store();
         let next = || Ok::<_, Refusal>(store.next_migration()?.filter(|step| *step <= last));
         while next()?.is_some() {
@@ -99,14 +113,3 @@ async fn store_reply_cursor(records: &Records) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// Repeats an attempt until it succeeds.
-pub(crate) async fn until_done<F: Future<Output = Result<(), Refusal>>>(attempt: impl Fn() -> F) {
-    let mut failures = 0;
-    while let Err(error) = attempt().await {
-        failures += 1;
-        if failures % FAILURES_PER_WARNING == 0 {
-            tracing::warn!(%error, "the stored data is not migrated yet; retrying");
-        }
-        tokio::time::sleep(RETRY_DELAY).await;
-    }
-}

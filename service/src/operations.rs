@@ -2,10 +2,13 @@
 
 pub mod audit;
 pub mod backup;
-pub(crate) mod canary;
+mod canary;
 pub mod cluster_status;
-pub(crate) mod maintenance;
+mod maintenance;
 pub mod members;
 pub(crate) mod parts;
 pub mod running;
 pub(crate) mod status;
+
+pub use self::canary::CanaryJob;
+pub use self::maintenance::{FullDiskJob, MaintenanceJob};

@@ -39,19 +39,22 @@ mod visibility;
 pub(crate) use bundles::{Bundle, BundledProblem};
 pub(crate) use committing::HeldVersion;
 pub use committing::VersionPrecondition;
+pub use directories::ChangedDirectoriesJob;
 pub use error::ProblemError;
 pub use exposure::SeenBy;
 pub use foreign::{
     ArchiveContents, ConvertedProblem, ForeignFormatProblem, reject_free_problem_set_xml,
 };
 pub use imports::{
-    ImportJobs, ImportList, ImportRunner, ImportStatus, ImportView, JobError, StartedImport,
+    ImportJobs, ImportList, ImportRunner, ImportStatus, ImportView, JobError, LostImportsJob, StartedImport,
 };
 pub(crate) use listing::title;
 pub use listing::{ProblemList, ProblemQuery, ProblemView};
 pub(crate) use quota::Uploading;
 pub use replacing::{EditConflict, Replacement, UploadMode};
 pub use reporting::ProblemImportOptions;
+pub use scoring::ScoringRulesJob;
+pub use upkeep::{UnusedVersionsJob, VersionFilesJob};
 pub use sources::{ReceivedArchive, VersionSource};
 pub use trial::{TRIAL_WAIT, Trial};
 pub use uploading::{PendingVersion, UploadedView};

@@ -41,6 +41,9 @@ pub use self::default_secrets::WebhookSecret;
 use self::guard::Guard;
 pub use self::health::CallbackView;
 use self::health::{HealthView, TenantHealth};
+pub use self::keyring::WebhookKeysJob;
+use self::tracking::CurrentTracker;
+pub use self::tracking::WebhookHealthJob;
 pub use self::pending::PendingEvents;
 use self::records::{IN_USE_SINCE, TENANT_WEBHOOKS, WEBHOOK_DISABLED_AT, webhooks_of};
 use self::sealing::LocalKeys;
@@ -71,6 +74,7 @@ pub struct Webhooks {
     settings: Arc<WebhookSettings>,
     dead_letter_ids: SortedKeys<u64>,
     pending: Arc<PendingEvents>,
+    health: CurrentTracker,
 }
 
 /// The settings and clients for sending webhooks.
@@ -211,6 +215,7 @@ impl Webhooks {
             settings: Arc::clone(&parts.webhooks),
             dead_letter_ids: SortedKeys::default(),
             pending: Arc::clone(&parts.pending_events),
+            health: CurrentTracker::default(),
         })
     }
 

@@ -19,6 +19,9 @@ pub(crate) mod users;
 
 use std::time::Duration;
 
+use tokio::sync::watch;
+
+use supervision::jobs::{Job, Next, PassError, Schedule};
 use self::attempts::NewSummaries;
 use self::state::{Basis, State};
 use crate::database::tables::Table;
@@ -31,8 +34,8 @@ use crate::{Store, StoreError};
 
 /// The pause between two steps of building, which leaves the store's thread to requests.
 const STEP_PAUSE: Duration = Duration::from_millis(2);
-/// The shortest time between two attempts to build.
-const RETRY_PAUSE: Duration = Duration::from_secs(1);
+/// The shortest time between two looks for missing rows.
+const MIN_PAUSE: Duration = Duration::from_secs(1);
 
 /// The first byte of a key in [`Table::Derived`].
 #[derive(Clone, Copy)]
@@ -153,17 +156,12 @@ impl Batch<'_> {
 }
 
 impl Store {
-    /// Builds the derived rows whenever some are missing: after an upgrade, a restore, a recovery
-    /// or a snapshot. It never returns.
-    pub async fn maintain_derived_rows(self) {
-        let mut changes = self.watch_records();
-        loop {
-            changes.mark_unchanged();
-            match self.build_missing_derived_rows().await {
-                Ok(()) => drop(changes.changed().await),
-                Err(error) => tracing::debug!(%error, "the lookup tables are not built yet"),
-            }
-            tokio::time::sleep(RETRY_PAUSE).await;
+    /// Returns the job that builds the derived rows whenever some are missing: after an upgrade, a
+    /// restore, a recovery or a snapshot.
+    pub fn derived_rows_job(self) -> impl Job + Clone + Send {
+        DerivedRowsJob {
+            changes: self.watch_records(),
+            store: self,
         }
     }
 
@@ -207,3 +205,27 @@ impl Store {
 pub(crate) fn is_derived(key: &[u8]) -> bool {
     key.first() == Some(&(Table::Derived as u8))
 }
+
+#[derive(Clone)]
+struct DerivedRowsJob {
+    store: Store,
+    changes: watch::Receiver<u64>,
+}
+
+impl Job for DerivedRowsJob {
+    fn schedule(&self) -> Schedule {
+        Schedule::on_demand().with_min_pause(MIN_PAUSE)
+    }
+
+    async fn pass(&mut self) -> Result<Next, PassError> {
+        self.changes.mark_unchanged();
+        self.store.build_missing_derived_rows().await?;
+        Ok(Next::WhenWorkArrives)
+    }
+
+    async fn work_arrives(&mut self) {
+        // The store keeps the sender.
+        let _ = self.changes.changed().await;
+    }
+}
+

@@ -10,6 +10,7 @@ use judging::times::format_time;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use supervision::jobs::{Job, Next, PassError, Schedule};
 use self::history::{History, Sample};
 use crate::Store;
 
@@ -103,27 +104,14 @@ impl Store {
         self.disk_usage()
     }
 
-    /// Keeps the measurement up to date, and logs its warning. It never returns.
-    pub async fn watch_disk_usage(self) {
-        let measuring = async {
-            loop {
-                let began = Instant::now();
-                self.measure_directory().await;
-                let pause = began.elapsed() * PAUSE_FACTOR;
-                tokio::time::sleep(pause.clamp(INTERVAL, MAX_PAUSE)).await;
-            }
-        };
-        let warning = async {
-            loop {
-                let mut pause = INTERVAL;
-                if let Some(warning) = self.disk_usage().warning {
-                    tracing::warn!("{warning}");
-                    pause = LOG_INTERVAL;
-                }
-                tokio::time::sleep(pause).await;
-            }
-        };
-        futures_util::future::join(measuring, warning).await;
+    /// Returns the job that keeps the measurement up to date.
+    pub fn disk_usage_job(self) -> impl Job + Clone + Send {
+        MeasuringJob(self)
+    }
+
+    /// Returns the job that logs the warning of [`Store::disk_usage`].
+    pub fn disk_warning_job(self) -> impl Job + Clone + Send {
+        WarningJob(self)
     }
 
     async fn measure_directory(&self) {
@@ -145,6 +133,39 @@ impl Store {
             sample,
             daily_growth_bytes: growth.ok().flatten(),
         });
+    }
+}
+
+#[derive(Clone)]
+struct MeasuringJob(Store);
+
+impl Job for MeasuringJob {
+    fn schedule(&self) -> Schedule {
+        Schedule::every(INTERVAL)
+    }
+
+    async fn pass(&mut self) -> Result<Next, PassError> {
+        let began = Instant::now();
+        self.0.measure_directory().await;
+        let pause = began.elapsed() * PAUSE_FACTOR;
+        Ok(Next::After(pause.clamp(INTERVAL, MAX_PAUSE)))
+    }
+}
+
+#[derive(Clone)]
+struct WarningJob(Store);
+
+impl Job for WarningJob {
+    fn schedule(&self) -> Schedule {
+        Schedule::every(INTERVAL)
+    }
+
+    async fn pass(&mut self) -> Result<Next, PassError> {
+        let Some(warning) = self.0.disk_usage().warning else {
+            return Ok(Next::Interval);
+        };
+        tracing::warn!("{warning}");
+        Ok(Next::After(LOG_INTERVAL))
     }
 }
 

@@ -203,12 +203,6 @@ impl StoreError {
     }
 }
 
-/// Formats an error with all its causes.
-pub(crate) fn in_full(error: &dyn std::error::Error) -> String {
-    let chain = std::iter::successors(Some(error), |error| error.source());
-    Vec::from_iter(chain.map(ToString::to_string)).join(": ")
-}
-
 /// An error while appending to or reading from the event log.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum LogError {

@@ -29,7 +29,7 @@ use tokio::sync::oneshot;
 use crate::database::ballast::BallastKeeper;
 use crate::database::{Database, applied};
 use crate::disk_space::{self, FreeSpace};
-use crate::error::in_full;
+use supervision::format_error_chain;
 use crate::event_log::LogError;
 use crate::index::arrivals;
 use crate::replica::snapshot;
@@ -123,7 +123,7 @@ pub(crate) fn run(shared: &Shared, beat: &Heartbeat) {
             }
             Taken::Closed => {
                 if let Err(error) = settle(shared, true) {
-                    let error = in_full(&error);
+                    let error = format_error_chain(&error);
                     tracing::warn!(%error, "the remaining redo entries will be applied at the next start");
                 }
                 return;
@@ -138,7 +138,7 @@ fn or_fail<T>(shared: &Shared, what: &str, done: Result<T, StoreError>) -> T {
     done.unwrap_or_else(|error| {
         let error = shared.stop_if_damaged(error);
         note_shortage(shared, Some(&error));
-        panic!("{what} failed: {}", in_full(&error));
+        panic!("{what} failed: {}", format_error_chain(&error));
     })
 }
 
@@ -346,7 +346,7 @@ fn reopen_when_space_is_free(shared: &Shared, beat: &Heartbeat) -> bool {
                 }
                 Err(StoreError::Damaged { .. }) => continue,
                 Err(error) if note_shortage(shared, Some(&error)) => {}
-                Err(error) => panic!("failed to reopen the database: {}", in_full(&error)),
+                Err(error) => panic!("failed to reopen the database: {}", format_error_chain(&error)),
             }
         }
         let is_full = shared.ran_full.load(Ordering::Relaxed);

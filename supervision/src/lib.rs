@@ -26,8 +26,10 @@ compile_error!("supervision needs panic = \"unwind\": with abort one bug ends ev
 mod activity;
 mod blocking_pool;
 pub mod clock;
+mod errors;
 mod faults;
 mod intensity;
+pub mod jobs;
 mod linked;
 mod panics;
 mod registry;
@@ -42,6 +44,7 @@ mod turns;
 
 pub use self::tree::{Escalation, Ping, Supervision};
 pub use blocking_pool::blocking;
+pub use errors::format_error_chain;
 pub use faults::{CrashTriggers, Faults, InjectPanic, PanicPlace};
 pub use intensity::{RestartDecision as RestartVerdict, RestartLimit, RestartWindow};
 pub use linked::{ChildDown, ExitReason};

@@ -1,7 +1,8 @@
 //! Runs background tasks under supervision, each under its own name.
 //!
 //! A task is a function that returns a future. After a panic, the function is called again, so a
-//! task must rebuild its state from the store. At shutdown, its future is dropped.
+//! task must rebuild its state from the store. At shutdown, its future is dropped. A task that
+//! repeats its work is a [`Job`].
 
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::{OnceLock, mpsc};
@@ -12,6 +13,7 @@ use futures_util::FutureExt;
 use futures_util::future::LocalBoxFuture;
 use tokio::sync::watch;
 
+use crate::jobs::{Job, Runner};
 use crate::Supervision;
 
 /// The actor of a task receives only pings and injected faults.
@@ -38,6 +40,18 @@ impl TaskGroup {
             stopped: watch::Sender::new(false),
             arbiter: OnceLock::new(),
         }
+    }
+
+    /// Starts a job as an actor. After a panic, it begins again from this value.
+    pub fn spawn_job(&self, name: &'static str, job: impl Job + Clone + Send) {
+        let runner = self.runner(name);
+        self.start_actor(name, Box::new(move || runner.clone().repeat(job.clone())));
+    }
+
+    /// Registers a job that [`TaskGroup::spawn_job`] cannot start, such as one with its own thread.
+    #[must_use]
+    pub fn runner(&self, name: &'static str) -> Runner {
+        self.supervision.jobs().runner(name)
     }
 
     /// Starts a task as an actor, and returns once `work` has been called. The task shares a thread

@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use actix::prelude::*;
 
+use crate::jobs::JobRegistry;
 use crate::faults::{Faults, InjectPanic, PanicPlace};
 use crate::intensity::RestartLimit;
 use crate::linked::ChildDown;
@@ -35,6 +36,7 @@ pub struct Supervision {
 
 pub(crate) struct Inner {
     registry: Registry,
+    jobs: JobRegistry,
     faults: Faults,
     pub(crate) intensity: RestartLimit,
     on_escalation: Box<dyn Fn(Escalation) + Send + Sync>,
@@ -57,6 +59,7 @@ impl Supervision {
     ) -> Self {
         let inner = Inner {
             registry: Registry::default(),
+            jobs: JobRegistry::default(),
             faults,
             intensity,
             on_escalation: Box::new(on_escalation),
@@ -72,6 +75,12 @@ impl Supervision {
     #[must_use]
     pub fn registry(&self) -> &Registry {
         &self.inner.registry
+    }
+
+    /// The registry of background jobs and their failures.
+    #[must_use]
+    pub fn jobs(&self) -> &JobRegistry {
+        &self.inner.jobs
     }
 
     /// The fault injection settings.

@@ -88,16 +88,7 @@ async fn expired_submissions_are_deleted_with_their_dependent_data() {
     let orphan = judging::ids::ContentHash::of(b"nobody").to_string();
     std::fs::write(dir.path().join("artifacts").join(orphan), b"nobody").expect("it writes");
 
-    let janitor = Janitor {
-        busy: true,
-        ..Janitor::new(&chosen_periods(), cleaner)
-    };
-    let addr = tree.supervise("janitor", 4, |_| janitor);
-    let swept = addr
-        .send(RunCleanup)
-        .await
-        .expect("it lives")
-        .expect("it cleans");
+    let swept = clean_up(&cleaner).await.expect("it cleans");
     assert_eq!(
         swept,
         CleanupReport {
@@ -143,7 +134,7 @@ async fn expired_submissions_are_deleted_with_their_dependent_data() {
         3
     );
     assert_eq!(
-        addr.send(RunCleanup).await.expect("it lives"),
+        clean_up(&cleaner).await,
         Ok(CleanupReport::default())
     );
     store.close();

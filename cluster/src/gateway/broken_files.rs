@@ -11,6 +11,7 @@ use std::time::Duration;
 use actors::contests::{BROKEN_FILES, BrokenFile, Registry};
 use store::records::{RecordError, Records};
 
+use supervision::jobs::{Job, Next, PassError, Schedule};
 use super::{Members, ReadBarrier, roster};
 
 const INTERVAL: Duration = Duration::from_millis(500);
@@ -19,7 +20,7 @@ const MAX_FILES: usize = 256;
 /// The space for the names in a file, so that its report fits into a record.
 const MAX_WORD_BYTES: usize = 48 << 10;
 
-/// The dependencies of the task.
+/// The dependencies of the job.
 #[derive(Clone)]
 pub struct BrokenFileReporter {
     /// The name of this gateway.
@@ -34,9 +35,31 @@ pub struct BrokenFileReporter {
     pub barrier: Arc<ReadBarrier>,
 }
 
+/// Keeps the reports up to date.
+#[derive(Clone)]
+pub struct BrokenFilesJob {
+    reporter: BrokenFileReporter,
+    /// The reports of this gateway, by their keys.
+    own: BTreeMap<String, BrokenFile>,
+}
+
+impl Job for BrokenFilesJob {
+    fn schedule(&self) -> Schedule {
+        Schedule::every(INTERVAL)
+    }
+
+    async fn pass(&mut self) -> Result<Next, PassError> {
+        if self.reporter.barrier.check_freshness().is_ok() {
+            self.reporter.update(&self.own).await?;
+        }
+        Ok(Next::Interval)
+    }
+}
+
 impl BrokenFileReporter {
-    /// Runs forever.
-    pub async fn run(self) {
+    /// Returns the job. The files of a process do not change.
+    #[must_use]
+    pub fn into_job(self) -> BrokenFilesJob {
         let mut own = BTreeMap::new();
         for (file, number) in self.contests.files().broken.iter().zip(0..MAX_FILES) {
             own.insert(
@@ -44,13 +67,9 @@ impl BrokenFileReporter {
                 self.report(file),
             );
         }
-        loop {
-            if self.barrier.check_freshness().is_ok()
-                && let Err(error) = self.update(&own).await
-            {
-                tracing::debug!(%error, "failed to report the broken contest files; will retry");
-            }
-            tokio::time::sleep(INTERVAL).await;
+        BrokenFilesJob {
+            reporter: self,
+            own,
         }
     }
 

@@ -17,6 +17,7 @@ use store::Store;
 use store::records::{RecordError, Records};
 use tokio::sync::watch;
 
+use supervision::jobs::{Job, Next, PassError, Schedule};
 use super::toolchains::{AnnouncedToolchain, MAX_LANGUAGES};
 use super::{Announcement, Members, ToolchainMismatch, ToolchainVersions};
 use crate::environments::{AnnouncedEnvironment, AnnouncedEnvironments};
@@ -232,29 +233,6 @@ impl ClusterLanguages {
         cache.table
     }
 
-    /// Keeps the records up to date and reports mismatches. Runs forever. A gateway that is behind
-    /// waits, since it would replace recorded toolchains that it has not read.
-    pub async fn keep_records_updated(
-        self: Arc<Self>,
-        records: Records,
-        is_behind: impl Fn() -> bool,
-    ) {
-        let mut away_since = BTreeMap::new();
-        let mut reported = BTreeSet::new();
-        loop {
-            tokio::time::sleep(CHECK_INTERVAL).await;
-            if !self.members.is_discovery_complete() || is_behind() {
-                away_since.clear();
-                continue;
-            }
-            self.report_mismatches(&mut reported);
-            if let Err(error) = self.update(&records, &mut away_since).await {
-                tracing::warn!(%error, "failed to store the cluster's languages; retrying");
-                tokio::time::sleep(CHECK_INTERVAL * 10).await;
-            }
-        }
-    }
-
     /// Returns the environments of judgehosts that version 0.6.0 has recorded with their languages.
     ///
     /// # Errors
@@ -314,6 +292,50 @@ impl ClusterLanguages {
 
     fn now(&self) -> Millis {
         self.records.store().clock().monotonic_ms()
+    }
+}
+
+/// Keeps the records up to date, and reports mismatches.
+#[derive(Clone)]
+pub struct LanguageRecordsJob {
+    languages: Arc<ClusterLanguages>,
+    records: Records,
+    is_behind: Arc<dyn Fn() -> bool + Send + Sync>,
+    away_since: BTreeMap<String, Millis>,
+    reported: BTreeSet<ToolchainMismatch>,
+}
+
+impl LanguageRecordsJob {
+    /// A gateway that `is_behind` waits, since it would replace toolchains that it has not read.
+    pub fn new(
+        languages: Arc<ClusterLanguages>,
+        records: Records,
+        is_behind: impl Fn() -> bool + Send + Sync + 'static,
+    ) -> Self {
+        Self {
+            languages,
+            records,
+            is_behind: Arc::new(is_behind),
+            away_since: BTreeMap::new(),
+            reported: BTreeSet::new(),
+        }
+    }
+}
+
+impl Job for LanguageRecordsJob {
+    fn schedule(&self) -> Schedule {
+        Schedule::every(CHECK_INTERVAL).first_after(CHECK_INTERVAL)
+    }
+
+    async fn pass(&mut self) -> Result<Next, PassError> {
+        let languages = &self.languages;
+        if !languages.members.is_discovery_complete() || (self.is_behind)() {
+            self.away_since.clear();
+            return Ok(Next::Interval);
+        }
+        languages.report_mismatches(&mut self.reported);
+        languages.update(&self.records, &mut self.away_since).await?;
+        Ok(Next::Interval)
     }
 }
 

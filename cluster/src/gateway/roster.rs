@@ -17,6 +17,7 @@ use store::event_log::LogError;
 use store::records::{RecordError, Records};
 use uuid::Uuid;
 
+use supervision::jobs::{Job, Next, PassError, Schedule};
 use super::{Members, PeerChecks, ReadBarrier};
 use crate::rules::presence::{MAX_MEMBERS, Role};
 use crate::rules::reception::SILENCE_THRESHOLD_MS;
@@ -150,19 +151,27 @@ pub(super) async fn await_members(members: &Members) -> Result<(), RecordError> 
     known.await.map_err(|_| RecordError::Write(LogError::Busy))
 }
 
-/// Adds the live gateways to the known ones, and marks the silent ones. Runs forever.
-pub async fn record_live_gateways(
-    records: Records,
-    members: Arc<Members>,
-    barrier: Arc<ReadBarrier>,
-) {
-    loop {
-        if barrier.check_freshness().is_ok()
-            && let Err(error) = update(&records, &members).await
-        {
-            tracing::debug!(%error, "failed to store the known gateways; will retry");
+/// Adds the live gateways to the known ones, and marks the silent ones.
+#[derive(Clone)]
+pub struct KnownGatewaysJob {
+    /// The records of the cluster.
+    pub records: Records,
+    /// The live processes of the cluster.
+    pub members: Arc<Members>,
+    /// The read barrier of this gateway.
+    pub barrier: Arc<ReadBarrier>,
+}
+
+impl Job for KnownGatewaysJob {
+    fn schedule(&self) -> Schedule {
+        Schedule::every(INTERVAL)
+    }
+
+    async fn pass(&mut self) -> Result<Next, PassError> {
+        if self.barrier.check_freshness().is_ok() {
+            update(&self.records, &self.members).await?;
         }
-        tokio::time::sleep(INTERVAL).await;
+        Ok(Next::Interval)
     }
 }
 

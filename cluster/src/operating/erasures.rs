@@ -8,12 +8,12 @@ use actors::compile_cache::CompiledProgramEraser;
 use store::retention::policy::Period;
 use tokio::sync::Notify;
 
+use supervision::jobs::{Job, Next, PassError, Schedule};
 use crate::gateway::Members;
 use crate::rules::presence::Role;
 
 /// Interval between looks at the announcements.
 const INTERVAL: Duration = Duration::from_millis(250);
-const RETRY_DELAY: Duration = Duration::from_secs(10);
 
 /// Returns the rounds that the live members with a role announce.
 #[must_use]
@@ -38,24 +38,45 @@ pub fn shortest_retention(members: &Members) -> Option<Period> {
     all.into_iter().min()
 }
 
-/// Follows the highest round of the gateways, and announces each change. Runs forever.
-pub async fn delete_compiled_programs_after_erasures(
+/// Follows the highest round of the gateways, and announces each change.
+#[derive(Clone)]
+pub struct ErasedProgramsJob {
     programs: Arc<CompiledProgramEraser>,
     members: Arc<Members>,
     announce: Arc<Notify>,
-) {
-    let mut announced = programs.last_erasure_round();
-    loop {
-        let highest = announced_erasure_rounds(&members, Role::Gateway)
-            .into_iter()
-            .max();
-        if let Err(error) = programs.erase_for_round(highest.unwrap_or(0)).await {
-            tracing::warn!(%error, "failed to delete compiled programs after an erasure; retrying");
-            tokio::time::sleep(RETRY_DELAY).await;
+    announced_round: i64,
+}
+
+impl ErasedProgramsJob {
+    /// `announce` makes this process announce itself.
+    pub fn new(
+        programs: Arc<CompiledProgramEraser>,
+        members: Arc<Members>,
+        announce: Arc<Notify>,
+    ) -> Self {
+        Self {
+            announced_round: programs.last_erasure_round(),
+            programs,
+            members,
+            announce,
         }
-        if std::mem::replace(&mut announced, programs.last_erasure_round()) != announced {
-            announce.notify_one();
+    }
+}
+
+impl Job for ErasedProgramsJob {
+    fn schedule(&self) -> Schedule {
+        Schedule::every(INTERVAL)
+    }
+
+    async fn pass(&mut self) -> Result<Next, PassError> {
+        let rounds = announced_erasure_rounds(&self.members, Role::Gateway);
+        let highest = rounds.into_iter().max().unwrap_or(0);
+        let erased = self.programs.erase_for_round(highest).await;
+        erased.map_err(|error| PassError::in_step("delete compiled programs", &error))?;
+        let round = self.programs.last_erasure_round();
+        if std::mem::replace(&mut self.announced_round, round) != round {
+            self.announce.notify_one();
         }
-        tokio::time::sleep(INTERVAL).await;
+        Ok(Next::Interval)
     }
 }

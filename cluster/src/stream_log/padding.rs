@@ -4,13 +4,13 @@
 //! Padding consists of [markers](super::markers) with trailing spaces. The time of the last padding
 //! is a record, so neither restarts nor a change of the leader delay the next one.
 
-use std::convert::Infallible;
 use std::time::Duration;
 
 use judging::ids::Timestamp;
 use judging::records::{CLUSTER, RecordType};
-use store::records::{RecordError, Records};
+use store::records::Records;
 
+use supervision::jobs::{Job, Next, PassError, Schedule};
 use super::markers::STORED_EVERY;
 use super::{PUBLISH_TIMEOUT, Shared, StreamLog};
 use crate::publisher::PublishError;
@@ -25,17 +25,6 @@ const MAX_MARKER_BYTES: u64 = 32 << 10;
 /// Enough markers for each replica to store a position among them, which retention leaves it.
 const MIN_MARKERS: u64 = 2 * STORED_EVERY;
 
-/// Why a padding has to be repeated.
-#[derive(Debug, thiserror::Error)]
-pub enum PaddingError {
-    /// Its record could not be read or written.
-    #[error("failed to use the time of the stream's last padding")]
-    Record(#[from] RecordError),
-    /// The broker did not take it.
-    #[error("failed to pad the stream, which delays the deletion of erased text")]
-    Publish(#[from] PublishError),
-}
-
 impl StreamLog {
     /// Returns the time within which a message that is in the stream now leaves the broker's files.
     #[must_use]
@@ -45,27 +34,46 @@ impl StreamLog {
 }
 
 /// Pads the stream whenever that is due. Only the leader needs to run it.
-///
-/// # Errors
-/// If the broker or the store fails. The next call repeats the padding.
-pub async fn pad_periodically(
-    log: &StreamLog,
-    records: &Records,
-) -> Result<Infallible, PaddingError> {
-    let shared = &log.shared;
-    let key = PADDED_AT.key([]);
-    loop {
-        let interval = shared.retention.lock().padding_interval();
-        tokio::time::sleep((interval / 8).min(MAX_CHECK_INTERVAL)).await;
+#[derive(Clone)]
+pub struct PaddingJob {
+    /// The stream.
+    pub log: StreamLog,
+    /// The records of the cluster.
+    pub records: Records,
+}
+
+impl PaddingJob {
+    /// It follows the retention of the stream, which can change.
+    fn padding_interval(&self) -> Duration {
+        self.log.shared.retention.lock().padding_interval()
+    }
+
+    fn check_interval(&self) -> Duration {
+        (self.padding_interval() / 8).min(MAX_CHECK_INTERVAL)
+    }
+}
+
+impl Job for PaddingJob {
+    fn schedule(&self) -> Schedule {
+        Schedule::every(self.check_interval()).first_after(self.check_interval())
+    }
+
+    async fn pass(&mut self) -> Result<Next, PassError> {
+        let shared = &self.log.shared;
+        let key = PADDED_AT.key([]);
         let now = shared.clock.now();
-        if let Some(padded_at) = records.get(&key)? {
+        let next = Next::After(self.check_interval());
+        if let Some(padded_at) = self.records.get(&key)? {
             // A time in the future is from a wrong clock, and must not postpone the padding.
-            if Duration::from_millis(now.0.abs_diff(padded_at.0)) < interval {
-                continue;
+            if now.abs_diff(padded_at) < self.padding_interval() {
+                return Ok(next);
             }
-            fill_segment(shared).await?;
+            let step = "pad the stream, which delays the deletion of erased text";
+            let filled = fill_segment(shared).await;
+            filled.map_err(|error| PassError::in_step(step, &error))?;
         }
-        records.set(&key, &now).await?;
+        self.records.set(&key, &now).await?;
+        Ok(next)
     }
 }
 

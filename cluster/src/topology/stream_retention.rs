@@ -2,7 +2,7 @@
 //!
 //! RabbitMQ deletes a segment when it is closed and its newest message has the stream's maximum
 //! age. It closes a segment only when that is full, and 3.10 compares ages only at that moment. So
-//! a message leaves in time only if segments are [filled](crate::stream_log::pad_periodically).
+//! a message leaves in time only if segments are [filled](crate::stream_log::PaddingJob).
 //!
 //! The arguments of an existing stream cannot change. AMQP reveals them only in the refusal of a
 //! declaration with other values.

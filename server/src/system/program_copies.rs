@@ -15,6 +15,7 @@ use gavel_config::model::Config;
 use store::retention::policy::{Period, Policy};
 use store::{CleanupTarget, Store};
 
+use supervision::jobs::{Job, Next, PassError, Schedule};
 use super::System;
 
 /// Submissions are refused for up to this long while the cache has space that the disk needs.
@@ -44,21 +45,28 @@ impl System {
     }
 }
 
-impl ProgramCopies {
-    /// Runs forever.
-    pub(super) async fn keep_trimming(self) {
-        loop {
-            let own = self.clone();
-            let max_age =
-                supervision::blocking(move || own.max_age().inspect(|it| own.trim_outbox(*it)));
-            let max_age = max_age.await.ok().flatten();
-            if let Some(cache) = &self.cache {
-                cache.trim(max_age).await;
-            }
-            tokio::time::sleep(INTERVAL).await;
-        }
+impl Job for ProgramCopies {
+    fn schedule(&self) -> Schedule {
+        Schedule::every(INTERVAL)
     }
 
+    async fn pass(&mut self) -> Result<Next, PassError> {
+        let own = self.clone();
+        let max_age = supervision::blocking(move || own.max_age()).await?;
+        if let Some(cache) = &self.cache {
+            cache.trim(max_age).await;
+        }
+        if let Some((jobs, max_age)) = self.jobs.clone().zip(max_age) {
+            let removing = supervision::blocking(move || jobs.remove_confirmed_verdicts(max_age));
+            let step = "remove old verdicts from the outbox";
+            let removed = removing.await?;
+            removed.map_err(|error| PassError::in_step(step, &error))?;
+        }
+        Ok(Next::Interval)
+    }
+}
+
+impl ProgramCopies {
     /// The last known period applies while the current one is unknown. Blocks.
     fn max_age(&self) -> Option<Duration> {
         if let Some(period) = self.shortest_period() {
@@ -78,11 +86,4 @@ impl ProgramCopies {
         Some(policy.ok()?.shortest_period(CleanupTarget::Submissions))
     }
 
-    fn trim_outbox(&self, max_age: Duration) {
-        if let Some(jobs) = &self.jobs
-            && let Err(error) = jobs.remove_confirmed_verdicts(max_age)
-        {
-            tracing::warn!(%error, "failed to remove old verdicts from the outbox; retrying");
-        }
-    }
 }

@@ -3,7 +3,6 @@
 
 use std::sync::Arc;
 
-use actors::janitor::{RunCleanup, RunErasures};
 use anyhow::Context;
 use gavel_config::model::Config;
 use sandboxes::languages::Catalogue;
@@ -40,13 +39,14 @@ impl System {
     /// # Errors
     /// Fails in a judgehost, and if the store cannot be used.
     pub async fn delete_erased_and_expired(&self) -> anyhow::Result<()> {
-        let janitor = &self
-            .storage
-            .as_ref()
-            .context("a judgehost has no store")?
-            .janitor;
-        janitor.send(RunErasures).await??;
-        janitor.send(RunCleanup).await??;
+        let jobs = self.supervision.jobs();
+        for name in ["erased-submissions", "janitor"] {
+            anyhow::ensure!(jobs.run_pass(name, false).await, "a judgehost has no store");
+            let status = jobs.snapshot().into_iter().find(|job| job.name == name);
+            if let Some(error) = status.and_then(|job| job.error) {
+                anyhow::bail!(error);
+            }
+        }
         Ok(())
     }
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use actix::Addr;
 use actors::admission::{AdmissionActor, AdmissionGate, SubmissionAcceptor};
 use actors::contests::Registry;
-use actors::janitor::{Cleaner, ExpiryStream, Janitor};
+use actors::janitor::{Cleaner, ExpiryStream};
 use actors::scoreboard::{Boards, ScoreboardActor};
 use actors::sessions::{Hub, HubFeeder};
 use anyhow::Context;
@@ -39,7 +39,6 @@ pub(super) struct Storage {
     pub(super) cluster: Option<Gateway>,
     pub(super) gate: Arc<AdmissionGate>,
     pub(super) records: Records,
-    pub(super) janitor: Addr<Janitor>,
     pub(super) cleaner: Cleaner,
     pending_events: Arc<PendingEvents>,
     boards: Arc<Boards>,
@@ -120,7 +119,6 @@ impl SubsystemBuilder<'_> {
             &pending_events,
             cluster.as_ref(),
         )?;
-        let janitor = Janitor::new(&config.retention, cleaner.clone());
         Ok(Storage {
             records,
             cleaner,
@@ -130,7 +128,6 @@ impl SubsystemBuilder<'_> {
                 _scoreboard: supervision.supervise("scoreboard", FOLLOWER_MAILBOX, |_| scoreboard),
                 _sessions: supervision.supervise("sessions", FOLLOWER_MAILBOX, |_| sessions),
             },
-            janitor: supervision.supervise("janitor", FOLLOWER_MAILBOX, |_| janitor),
             contests,
             store,
             log,

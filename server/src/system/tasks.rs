@@ -1,33 +1,39 @@
 //! The list of all background tasks. Each is supervised under its own name, which
 //! `/api/v1/system` shows.
 //!
-//! A task is an actor, unless it blocks or other work must not delay it. Work that a cluster needs
-//! only once runs through [`LeaderDuty::run`]. The group of a task decides when a shutdown stops
-//! it.
+//! A task is an actor, unless it blocks or other work must not delay it. A task that repeats its
+//! work is a job. [`LeaderDuty`] restricts the work that a cluster needs only once. The group of a
+//! task decides when a shutdown stops it.
 
 use std::net::TcpListener;
 use std::sync::Arc;
 
+use cluster::outbound::Outbound;
+use gavel_service::webhooks::{WebhookHealthJob, WebhookKeysJob};
+use gavel_service::operations::{CanaryJob, FullDiskJob, MaintenanceJob};
+use gavel_service::contests::{ContestFilesJob, MissingFilesJob};
+use gavel_service::access::user_data::{ErasuresJob, TenantDataJob};
+use actors::janitor::Janitor;
 use anyhow::Context;
 use cluster::duty::LeaderDuty;
 use cluster::gateway::{
-    BrokenFileReporter, Housekeeping, announce_and_listen, report_usage, roster,
+    BrokenFileReporter, Housekeeping, LanguageRecordsJob, announce_and_listen, report_usage, roster,
 };
 use cluster::judgehost::DiskWatch;
 use cluster::operating::{SelfCheck, erasures};
-use cluster::stream_log::{self, PeerHistoryAccess, RevocationReplayRequest, RevocationReplayer};
+use cluster::stream_log::{self, PaddingJob, PeerHistoryAccess, RevocationReplayRequest, RevocationReplayer};
 use cluster::transfer::builds::BuildWorker;
 use gavel_config::model::Config;
-use gavel_service::Service;
+use gavel_service::{MigrationsJob, Service, StartupRecordsJob};
 use gavel_service::access::Access;
-use gavel_service::problems::ImportRunner;
-use store::{Migration, Store};
+use gavel_service::problems::{ChangedDirectoriesJob, ImportRunner, LostImportsJob, ScoringRulesJob, UnusedVersionsJob, VersionFilesJob};
+use store::Migration;
+use supervision::jobs::PassError;
 use supervision::Supervision;
 use supervision::tasks::TaskGroup;
 use workspaces::apps::AppListener;
 use workspaces::tunnel;
 
-use super::program_copies::ProgramCopies;
 use super::readiness::why_behind;
 use super::storage::Storage;
 use super::{LaunchOptions, System, judging};
@@ -67,27 +73,19 @@ impl System {
             self.share_broken_files(storage, gateway);
             self.start_housekeeping(config, gateway)?;
         }
+        if let Some(storage) = &self.storage {
+            self.start_janitor(config, storage);
+        }
         if launch.in_background {
             if let Some(storage) = &self.storage {
-                self.start_service_tasks(config, storage);
-                let store = storage.store.clone();
-                self.tasks.service.spawn_actor(
-                    "lookup-tables",
-                    store,
-                    Store::maintain_derived_rows,
-                );
-                let store = storage.store.clone();
-                self.tasks
-                    .service
-                    .spawn_actor("disk-usage", store, Store::watch_disk_usage);
+                self.start_service_tasks(config);
+                self.start_webhook_tasks();
+                self.start_store_tasks(config, storage);
                 self.start_bucket_tasks(config, storage)?;
             }
             self.start_erasure_tasks();
-            self.tasks.service.spawn_actor(
-                "compile-cache",
-                self.program_copies(config),
-                ProgramCopies::keep_trimming,
-            );
+            let copies = self.program_copies(config);
+            self.tasks.service.spawn_job("compile-cache", copies);
             self.start_workspace_tasks(config)?;
             self.start_import_tasks(config)?;
             self.start_prefetching(config);
@@ -99,7 +97,7 @@ impl System {
     }
 
     /// Binds the contests of a single server and stores its changed problem directories before its
-    /// first request. A gateway needs its broker for that, and leaves it to the task `migrations`,
+    /// first request. A gateway needs its broker for that, and leaves it to its background jobs,
     /// as does a server whose disk is full.
     pub(super) async fn prepare_identities(&self) {
         let storage = self.storage.as_ref();
@@ -122,54 +120,32 @@ impl System {
             .map_or_else(LeaderDuty::default, |it| it.duty.clone())
     }
 
-    fn start_service_tasks(&self, config: &Config, storage: &Storage) {
+    fn start_janitor(&self, config: &Config, storage: &Storage) {
+        let tasks = &self.tasks.service;
+        let janitor = Janitor::new(&config.retention, storage.cleaner.clone());
+        tasks.spawn_job("janitor", janitor.cleanup);
+        tasks.spawn_job("erased-submissions", janitor.erasures);
+        tasks.spawn_job("expiry", janitor.expiry);
+    }
+
+    fn start_service_tasks(&self, config: &Config) {
         let tasks = &self.tasks.service;
         let service = || Arc::clone(self.service());
-        let duty = || self.duty();
-        tasks.spawn_actor(
-            "webhooks",
-            (service(), duty()),
-            |(service, duty)| async move {
-                let deliver = || service.webhooks().run_deliveries(&service);
-                duty.run("webhooks", deliver).await;
-            },
-        );
-        tasks.spawn_actor("webhook-keys", service(), |service| async move {
-            service.webhooks().share_keys().await;
+        let state = (tasks.runner("rejudgings"), self.duty(), service());
+        tasks.spawn_actor("rejudgings", state, |(runner, duty, service)| {
+            runner.repeat(duty.endless(move || {
+                let service = Arc::clone(&service);
+                async move { service.run_rejudgings().await }
+            }))
         });
-        tasks.spawn_actor(
-            "rejudgings",
-            (service(), duty()),
-            |(service, duty)| async move {
-                duty.run("rejudgings", || service.run_rejudgings()).await;
-            },
-        );
-        let state = (
-            service(),
-            duty(),
-            config.store.clone(),
-            storage.cleaner.clone(),
-        );
-        tasks.spawn_actor(
-            "maintenance",
-            state,
-            |(service, duty, settings, cleaner)| async move {
-                service.run_maintenance(&settings, &duty, &cleaner).await;
-            },
-        );
-        let state = (service(), config.canary.clone());
-        tasks.spawn_actor("canary", state, |(service, settings)| async move {
-            service.run_canary(&settings).await;
-        });
-        tasks.spawn_actor("contest-files", service(), |service| async move {
-            service.store_contest_files().await;
-        });
-        tasks.spawn_actor("migrations", service(), |service| async move {
-            service.migrate().await;
-        });
-        tasks.spawn_actor("problem-versions", service(), |service| async move {
-            service.maintain_problem_versions().await;
-        });
+        tasks.spawn_job("canary", CanaryJob::new(service(), config.canary.clone()));
+        tasks.spawn_job("contest-files", ContestFilesJob(service()));
+        tasks.spawn_job("migrations", MigrationsJob(service()));
+        tasks.spawn_job("startup-records", StartupRecordsJob(service()));
+        tasks.spawn_job("changed-directories", ChangedDirectoriesJob(service()));
+        tasks.spawn_job("problem-versions", VersionFilesJob::new(service()));
+        tasks.spawn_job("unused-versions", UnusedVersionsJob(service()));
+        tasks.spawn_job("scoring-rules", ScoringRulesJob::new(service()));
         tasks.spawn_actor("event-feeds", service(), Service::update_event_feeds);
         tasks.spawn_actor(
             "jwks",
@@ -178,29 +154,50 @@ impl System {
         );
     }
 
+    fn start_webhook_tasks(&self) {
+        let tasks = &self.tasks.service;
+        let service = || Arc::clone(self.service());
+        let state = (tasks.runner("webhooks"), self.duty(), service());
+        tasks.spawn_actor("webhooks", state, |(runner, duty, service)| {
+            runner.repeat(duty.endless(move || {
+                let service = Arc::clone(&service);
+                async move { service.webhooks().run_deliveries(&service).await }
+            }))
+        });
+        tasks.spawn_job("webhook-health", WebhookHealthJob(service()));
+        tasks.spawn_job("webhook-keys", WebhookKeysJob::new(service()));
+    }
+
+    fn start_store_tasks(&self, config: &Config, storage: &Storage) {
+        let tasks = &self.tasks.service;
+        let store = || storage.store.clone();
+        let maintenance = MaintenanceJob::new(
+            Arc::clone(self.service()),
+            config.store.clone(),
+            self.duty(),
+            storage.cleaner.clone(),
+        );
+        tasks.spawn_job("maintenance", maintenance);
+        if config.store.auto_compact {
+            tasks.spawn_job("full-disk", FullDiskJob::new(store()));
+        }
+        tasks.spawn_job("lookup-tables", store().derived_rows_job());
+        tasks.spawn_job("disk-usage", store().disk_usage_job());
+        tasks.spawn_job("disk-warning", store().disk_warning_job());
+    }
+
     fn start_bucket_tasks(&self, config: &Config, storage: &Storage) -> anyhow::Result<()> {
         let tasks = &self.tasks.service;
         if let Some(link) = &self.link
             && let Some(bucket) = link.transfer_client(config)?.and_then(|it| it.bucket())
         {
-            let state = (
-                bucket,
-                storage.records.clone(),
-                storage.store.clone(),
-                self.duty(),
-            );
-            tasks.spawn_actor("package-bucket", state, |state| async move {
-                let (bucket, records, store, duty) = state;
-                let sweep = || bucket.sweep_periodically(&records, store.clock());
-                duty.run("package-bucket", sweep).await;
-            });
+            let sweeping = bucket.sweeping_job(storage.records.clone());
+            tasks.spawn_job("package-bucket", self.duty().restrict(sweeping));
         }
         if storage.store.has_object_store() {
-            tasks.spawn_thread(
-                "object-store",
-                storage.store.clone(),
-                Store::maintain_object_store,
-            )?;
+            let job = storage.store.clone().object_store_job();
+            let state = (tasks.runner("object-store"), job);
+            tasks.spawn_thread("object-store", state, |(runner, job)| runner.repeat(job))?;
         }
         Ok(())
     }
@@ -209,26 +206,14 @@ impl System {
         let tasks = &self.tasks.service;
         let programs = || Arc::clone(&self.programs);
         if let Some(service) = &self.service {
-            let state = (Arc::clone(service), programs());
-            tasks.spawn_actor("erasures", state, |(service, programs)| async move {
-                service.run_erasure_loop(&programs).await;
-            });
-            let duty = self.gateway().map(|it| it.duty.clone()).unwrap_or_default();
-            let state = (Arc::clone(service), duty);
-            tasks.spawn_actor("tenant-data", state, |(service, duty)| async move {
-                duty.run("tenant-data", || service.run_tenant_deletion_loop())
-                    .await;
-            });
+            tasks.spawn_job("erasures", ErasuresJob::new(Arc::clone(service), programs()));
+            let deleting = TenantDataJob(Arc::clone(service));
+            tasks.spawn_job("tenant-data", self.duty().restrict(deleting));
         }
         if let Some(link) = &self.link {
-            let state = (
-                programs(),
-                Arc::clone(&link.members),
-                Arc::clone(&link.speak),
-            );
-            tasks.spawn_actor("erased-programs", state, |(programs, members, announce)| {
-                erasures::delete_compiled_programs_after_erasures(programs, members, announce)
-            });
+            let members = Arc::clone(&link.members);
+            let job = erasures::ErasedProgramsJob::new(programs(), members, Arc::clone(&link.speak));
+            tasks.spawn_job("erased-programs", job);
         }
     }
 
@@ -266,16 +251,10 @@ impl System {
             (None, _) => {}
         }
         if let Some(service) = &self.service {
-            let state = (
-                Arc::clone(service.workspaces().directory()),
-                self.host_may_live(),
-            );
-            let keep = config.workspaces.keep.0;
-            self.tasks.early.spawn_actor(
-                "workspace-records",
-                state,
-                move |(directory, may_live)| directory.run_maintenance(keep, may_live),
-            );
+            let directory = Arc::clone(service.workspaces().directory());
+            let may_live = Arc::new(self.host_may_live());
+            let job = directory.maintenance_job(config.workspaces.keep.0, may_live);
+            self.tasks.early.spawn_job("workspace-records", job);
         }
         Ok(())
     }
@@ -331,6 +310,8 @@ impl System {
                 environment,
                 problems_changed: judging::measure(self.judging()),
             };
+            let lost = LostImportsJob(runner.clone());
+            self.tasks.early.spawn_job("lost-imports", lost);
             self.tasks
                 .early
                 .spawn_thread("imports", runner, ImportRunner::run)?;
@@ -428,28 +409,19 @@ impl System {
                 tokio::join!(stream_log::run(log, history), barrier.run());
             },
         )?;
-        let state = (
-            storage.records.clone(),
-            Arc::clone(&link.members),
-            Arc::clone(&gateway.barrier),
-        );
-        tasks.spawn_actor("known-gateways", state, |(records, members, barrier)| {
-            roster::record_live_gateways(records, members, barrier)
-        });
-        let state = (gateway.log.clone(), storage.records.clone(), self.duty());
-        tasks.spawn_actor("stream-padding", state, |(log, records, duty)| async move {
-            let pad = || stream_log::pad_periodically(&log, &records);
-            duty.run("stream-padding", pad).await;
-        });
+        let known = roster::KnownGatewaysJob {
+            records: storage.records.clone(),
+            members: Arc::clone(&link.members),
+            barrier: Arc::clone(&gateway.barrier),
+        };
+        tasks.spawn_job("known-gateways", known);
+        let padding = PaddingJob {
+            log: gateway.log.clone(),
+            records: storage.records.clone(),
+        };
+        tasks.spawn_job("stream-padding", self.duty().restrict(padding));
         let outbound = gateway.outbound(config, &storage.records);
-        let state = (outbound.clone(), Arc::clone(self.service()));
-        tasks.spawn_thread("answering", state, |(it, service)| async move {
-            service.await_migration(Migration::ReplyCursor).await;
-            it.duty.run("answering", || it.send_replies()).await;
-        })?;
-        tasks.spawn_thread("feeds", outbound.clone(), |it| async move {
-            it.duty.run("feeds", || it.run_feeds()).await;
-        })?;
+        self.start_outbound_tasks(&outbound)?;
         tasks.spawn_actor(
             "broker-watch",
             (
@@ -471,6 +443,29 @@ impl System {
         )
     }
 
+    fn start_outbound_tasks(&self, outbound: &Outbound) -> std::io::Result<()> {
+        let tasks = &self.tasks.cluster;
+        let service = Arc::clone(self.service());
+        let state = (tasks.runner("answering"), outbound.clone(), service);
+        tasks.spawn_thread("answering", state, |(runner, outbound, service)| {
+            runner.repeat(outbound.duty.clone().endless(move || {
+                let outbound = outbound.clone();
+                let service = Arc::clone(&service);
+                async move {
+                    service.migrate_through(Migration::ReplyCursor).await?;
+                    outbound.send_replies().await.map_err(PassError::from)
+                }
+            }))
+        })?;
+        let state = (tasks.runner("feeds"), outbound.clone());
+        tasks.spawn_thread("feeds", state, |(runner, outbound)| {
+            runner.repeat(outbound.duty.clone().endless(move || {
+                let outbound = outbound.clone();
+                async move { outbound.run_feeds().await }
+            }))
+        })
+    }
+
     fn share_limits_and_languages(&self, storage: &Storage, gateway: &Gateway) {
         let link = &gateway.link;
         let outbox = Arc::clone(&gateway.usage);
@@ -482,13 +477,11 @@ impl System {
         self.tasks
             .cluster
             .spawn_actor("limit-reports", state, report_usage);
-        let state = (gateway.clone(), storage.records.clone());
-        self.tasks
-            .service
-            .spawn_actor("language-records", state, |(gateway, records)| {
-                let languages = Arc::clone(&gateway.languages);
-                languages.keep_records_updated(records, move || why_behind(&gateway).is_some())
-            });
+        let languages = Arc::clone(&gateway.languages);
+        let gateway = gateway.clone();
+        let is_behind = move || why_behind(&gateway).is_some();
+        let job = LanguageRecordsJob::new(languages, storage.records.clone(), is_behind);
+        self.tasks.service.spawn_job("language-records", job);
     }
 
     fn share_broken_files(&self, storage: &Storage, gateway: &Gateway) {
@@ -499,17 +492,10 @@ impl System {
             members: Arc::clone(&gateway.link.members),
             barrier: Arc::clone(&gateway.barrier),
         };
-        self.tasks
-            .service
-            .spawn_actor("broken-contest-files", reports, BrokenFileReporter::run);
-        let state = (Arc::clone(self.service()), gateway.link.name.clone());
-        self.tasks.service.spawn_actor(
-            "missing-contest-files",
-            state,
-            |(service, name)| async move {
-                service.report_missing_contest_files(&name).await;
-            },
-        );
+        let tasks = &self.tasks.service;
+        tasks.spawn_job("broken-contest-files", reports.into_job());
+        let missing = MissingFilesJob::new(Arc::clone(self.service()), gateway.link.name.clone());
+        tasks.spawn_job("missing-contest-files", missing);
     }
 
     fn start_housekeeping(&self, config: &Config, gateway: &Gateway) -> anyhow::Result<()> {

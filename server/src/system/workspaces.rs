@@ -42,7 +42,7 @@ impl System {
     }
 
     /// Returns a function that says whether a host that is not connected may still have workspaces.
-    pub(super) fn host_may_live(&self) -> impl Fn(&str) -> bool + Clone + use<> {
+    pub(super) fn host_may_live(&self) -> impl Fn(&str) -> bool + use<> {
         let cluster = self
             .gateway()
             .map(|it| (Arc::clone(&it.link.members), it.log.clone()));

@@ -28,6 +28,8 @@ pub use self::erasing::ErasureView;
 pub(super) use self::erasing::schedule_follow_up;
 pub use self::exporting::UserExportQuery;
 pub use self::exporting_tenants::TenantExportQuery;
+pub use self::finishing::ErasuresJob;
+pub use self::of_tenants::TenantDataJob;
 pub use self::progress::{ProgressPage, ProgressQuery, ProgressTotals, UserProgressView};
 pub use self::statistics::{ProblemStatisticsView, StatisticsQuery};
 pub use self::usage::{UsageFigures, UsagePage, UsageQuery};

@@ -1,44 +1,46 @@
 //! Stores the changes of this server's contest files, so that every gateway has them.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use judging::ids::ContestId;
 use judging::records::Aggregate;
 use store::records::without_hook;
 
+use supervision::jobs::{Job, Next, PassError, Schedule};
 use super::aggregates::Part;
 use crate::commands::retrying;
 use crate::operations::audit::{self, Subject};
 use crate::{Caller, Refusal, Service};
 
-/// The wait after a failure, such as a broker that is down.
-const RETRY_INTERVAL: Duration = Duration::from_secs(5);
+/// Stores the changes of all files after the start.
+#[derive(Clone)]
+pub struct ContestFilesJob(pub Arc<Service>);
 
-impl Service {
-    /// Stores the changes of all files, and retries until that has succeeded.
-    pub async fn store_contest_files(&self) {
-        let mut is_first = true;
-        while !self
-            .contests
-            .registry
-            .contests_with_unstored_file_changes()
-            .is_empty()
-        {
-            if !std::mem::replace(&mut is_first, false) {
-                tokio::time::sleep(RETRY_INTERVAL).await;
-            }
-            for id in self.contests.registry.contests_with_unstored_file_changes() {
-                if self.access().wait_for_cluster_changes().await.is_err() {
-                    break;
-                }
-                if let Err(error) = self.store_file(&id).await {
-                    tracing::debug!(contest = %id, %error, "a contest file is not stored yet");
-                }
-            }
-        }
+impl Job for ContestFilesJob {
+    fn schedule(&self) -> Schedule {
+        Schedule::on_demand()
     }
 
+    async fn pass(&mut self) -> Result<Next, PassError> {
+        let service = &self.0;
+        let registry = &service.contests.registry;
+        let mut result = Ok(());
+        // One file that cannot be stored must not hold up the others.
+        for id in registry.contests_with_unstored_file_changes() {
+            service.access().wait_for_cluster_changes().await?;
+            let stored = service.store_file(&id).await;
+            let step = format!("store the file of the contest {id}");
+            result = result.and(stored.map_err(|error| PassError::in_step(&step, &error)));
+        }
+        result?;
+        match registry.contests_with_unstored_file_changes().is_empty() {
+            true => Ok(Next::WhenWorkArrives),
+            false => Ok(Next::Interval),
+        }
+    }
+}
+
+impl Service {
     /// Stores the changes of one contest's file, if there are any.
     pub(super) async fn store_file(&self, id: &ContestId) -> Result<(), Refusal> {
         let registry = &self.contests.registry;

@@ -4,6 +4,7 @@
 //! A gateway reports the files that it has lost. The others add their own report if they lack that
 //! file too.
 
+use std::sync::Arc;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -12,6 +13,7 @@ use judging::ids::ContestId;
 use judging::records::{CLUSTER, RecordType};
 use store::records::{RecordError, Records};
 
+use supervision::jobs::{Job, Next, PassError, Schedule};
 use crate::{Refusal, Service};
 
 const MISSING_FILES: RecordType<bool, 2> =
@@ -33,24 +35,44 @@ pub(crate) fn missing_files(
     Ok(reports)
 }
 
-impl Service {
-    /// Reports for the gateway with this name. Runs forever.
-    pub async fn report_missing_contest_files(&self, gateway: &str) {
-        let mut unreported = self.contests.registry.files().removed.clone();
-        let mut last_seen = None;
-        loop {
-            // Passing the read barrier adds a message to the stream, so an idle gateway does not.
-            let seen = self.reports_and_gateways().ok();
-            if seen != last_seen {
-                match self.update_reports(gateway, &mut unreported).await {
-                    Ok(()) => last_seen = seen,
-                    Err(error) => tracing::debug!(%error, "missing contest files are not reported"),
-                }
-            }
-            tokio::time::sleep(INTERVAL).await;
+/// Writes the reports of one gateway.
+#[derive(Clone)]
+pub struct MissingFilesJob {
+    service: Arc<Service>,
+    gateway: String,
+    unreported: BTreeSet<ContestId>,
+    last_seen: Option<Reports>,
+}
+
+impl MissingFilesJob {
+    pub fn new(service: Arc<Service>, gateway: String) -> Self {
+        Self {
+            unreported: service.contests.registry.files().removed.clone(),
+            service,
+            gateway,
+            last_seen: None,
         }
     }
+}
 
+impl Job for MissingFilesJob {
+    fn schedule(&self) -> Schedule {
+        Schedule::every(INTERVAL)
+    }
+
+    async fn pass(&mut self) -> Result<Next, PassError> {
+        let service = &self.service;
+        // Passing the read barrier adds a message to the stream, so an idle gateway does not.
+        let seen = Some(service.reports_and_gateways()?);
+        if seen != self.last_seen {
+            service.update_reports(&self.gateway, &mut self.unreported).await?;
+            self.last_seen = seen;
+        }
+        Ok(Next::Interval)
+    }
+}
+
+impl Service {
     fn reports_and_gateways(&self) -> Result<Reports, RecordError> {
         let records = &self.contests.records;
         let known = known_gateways(records)?.into_iter();
@@ -98,7 +120,7 @@ impl Service {
 }
 
 /// What the decision depends on.
-#[derive(PartialEq)]
+#[derive(Clone, PartialEq)]
 struct Reports {
     by_contest: BTreeMap<ContestId, BTreeSet<String>>,
     /// The names of the known gateways.

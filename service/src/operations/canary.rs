@@ -3,6 +3,7 @@
 //! The canary is a run, so it needs no problem. It passes admission, the log, the queue, the
 //! compiler and a sandbox like any other. Its tenant is internal, so no client sees it.
 
+use std::sync::Arc;
 use std::time::Instant;
 
 use gavel_config::canary::Canary;
@@ -15,34 +16,57 @@ use judging::verdicts::Verdict;
 use sandboxes::languages::Language;
 use uuid::Uuid;
 
+use supervision::jobs::{Job, Next, PassError, Schedule};
 use crate::runs::{RunDeadline, RunDraft};
 use crate::{Caller, Role, Service};
 
 /// Languages that are cheap to judge and usually installed.
 const PREFERRED: [&str; 4] = ["c", "cpp", "python3", "bash"];
 
-impl Service {
-    /// Submits canaries forever, unless they are disabled.
-    pub async fn run_canary(&self, config: &Canary) {
-        let failing = metrics::gauge!("gavel_canary_failing");
-        let duration = metrics::gauge!("gavel_canary_duration_seconds");
-        if config.interval.0.is_zero() || !self.operations.is_judging {
-            return;
-        }
-        loop {
-            tokio::time::sleep(config.interval.0).await;
-            let began = Instant::now();
-            let result = self.judge_canary(config).await;
-            if let Err(reason) = &result {
-                tracing::error!(reason, "the canary was not judged correctly");
-                metrics::counter!("gavel_canary_failures_total").increment(1);
-            }
-            duration.set(began.elapsed());
-            failing.set(u8::from(result.is_err()));
-            metrics::counter!("gavel_canaries_total").increment(1);
+/// Submits the canaries, unless they are disabled. A wrong verdict is the result of a pass, and has
+/// its own metric.
+#[derive(Clone)]
+pub struct CanaryJob {
+    service: Arc<Service>,
+    config: Canary,
+    failing: metrics::Gauge,
+    duration: metrics::Gauge,
+}
+
+impl CanaryJob {
+    pub fn new(service: Arc<Service>, config: Canary) -> Self {
+        Self {
+            service,
+            config,
+            failing: metrics::gauge!("gavel_canary_failing"),
+            duration: metrics::gauge!("gavel_canary_duration_seconds"),
         }
     }
+}
 
+impl Job for CanaryJob {
+    fn schedule(&self) -> Schedule {
+        Schedule::every(self.config.interval.0).first_after(self.config.interval.0)
+    }
+
+    async fn pass(&mut self) -> Result<Next, PassError> {
+        if self.config.interval.0.is_zero() || !self.service.operations.is_judging {
+            return Ok(Next::WhenWorkArrives);
+        }
+        let began = Instant::now();
+        let result = self.service.judge_canary(&self.config).await;
+        if let Err(reason) = &result {
+            tracing::error!(reason, "the canary was not judged correctly");
+            metrics::counter!("gavel_canary_failures_total").increment(1);
+        }
+        self.duration.set(began.elapsed());
+        self.failing.set(u8::from(result.is_err()));
+        metrics::counter!("gavel_canaries_total").increment(1);
+        Ok(Next::Interval)
+    }
+}
+
+impl Service {
     async fn judge_canary(&self, config: &Canary) -> Result<(), String> {
         let offered = match config.language.as_str() {
             "" => PREFERRED

@@ -2,16 +2,18 @@
 //! problems, and the unused space and erased text in the database's files. On a full disk, it does
 //! not wait for the next pass to return that space.
 
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use actors::janitor::Cleaner;
 use cluster::duty::LeaderDuty;
 use gavel_config::model::Store as Settings;
-use judging::ids::{ContentHash, ProblemId, Timestamp};
+use judging::ids::{ContentHash, ProblemId};
 use judging::records::Aggregate;
 use store::retention::guard::ExpiringData;
 use store::{Store, StoreError};
 
+use supervision::jobs::{Job, Next, PassError, Schedule};
 use crate::commands::retrying;
 use crate::{Refusal, Service};
 
@@ -30,80 +32,125 @@ const MEASURING_PAUSE_FACTOR: u32 = 20;
 const FIRST_RETRY: Duration = Duration::from_secs(4);
 const LONGEST_RETRY: Duration = Duration::from_secs(300);
 
+/// The regular maintenance. Versions of problems are deleted only while this process is on duty.
+#[derive(Clone)]
+pub struct MaintenanceJob {
+    service: Arc<Service>,
+    settings: Settings,
+    duty: LeaderDuty,
+    cleaner: Cleaner,
+    /// The size of the database at which a pass looks for unused space.
+    due_bytes: u64,
+}
+
+impl MaintenanceJob {
+    pub fn new(service: Arc<Service>, settings: Settings, duty: LeaderDuty, cleaner: Cleaner) -> Self {
+        Self {
+            service,
+            settings,
+            duty,
+            cleaner,
+            due_bytes: MIN_SPARSE_BYTES,
+        }
+    }
+
+    async fn prune_versions(&self) -> Result<(), PassError> {
+        let keeps_all = self.settings.keep_versions.0.is_zero();
+        if keeps_all || !self.duty.may_begin_leader_work() {
+            let store = &self.service.operations.store;
+            store.report_data_at_risk(ExpiringData::Versions, false);
+            return Ok(());
+        }
+        Ok(self.service.prune_versions(&self.settings).await?)
+    }
+
+    async fn compact(&mut self) -> Result<(), PassError> {
+        let store = self.service.operations.store.clone();
+        let due_bytes = self.due_bytes;
+        let is_automatic = self.settings.auto_compact;
+        let compacting = supervision::blocking(move || {
+            compact_if_erased_text_is_due(&store)?;
+            match is_automatic {
+                true => compact_if_worthwhile(&store, due_bytes),
+                false => Ok(due_bytes),
+            }
+        });
+        self.due_bytes = compacting.await?.map_err(compaction_error)?;
+        Ok(())
+    }
+}
+
+impl Job for MaintenanceJob {
+    fn schedule(&self) -> Schedule {
+        let interval = self.settings.maintenance_interval.0;
+        Schedule::every(interval).first_after(interval.min(FIRST_PASS))
+    }
+
+    async fn pass(&mut self) -> Result<Next, PassError> {
+        // A step that keeps failing must not hold up the others.
+        let purged = self.cleaner.purge_obsolete_rows().await;
+        let pruned = self.prune_versions().await;
+        let compacted = self.compact().await;
+        purged?;
+        pruned.and(compacted).map(|()| Next::Interval)
+    }
+}
+
+/// Compacts the store while the disk is full.
+#[derive(Clone)]
+pub struct FullDiskJob {
+    store: Store,
+    /// Whether the disk was full in the last pass.
+    was_full: bool,
+    pause_after_compaction: Duration,
+}
+
+impl FullDiskJob {
+    pub fn new(store: Store) -> Self {
+        Self {
+            store,
+            was_full: false,
+            pause_after_compaction: FIRST_RETRY,
+        }
+    }
+}
+
+impl Job for FullDiskJob {
+    fn schedule(&self) -> Schedule {
+        Schedule::every(SHORTAGE_INTERVAL).with_retries(FIRST_RETRY, LONGEST_RETRY)
+    }
+
+    async fn pass(&mut self) -> Result<Next, PassError> {
+        let store = self.store.clone();
+        let was_full = std::mem::replace(&mut self.was_full, !store.has_disk_space());
+        if !self.was_full {
+            self.pause_after_compaction = FIRST_RETRY;
+            return Ok(Next::Interval);
+        }
+        // Emptying the caches may be enough, which takes until the next pass.
+        if !was_full || store.is_out_of_space() {
+            return Ok(Next::Interval);
+        }
+        let began = Instant::now();
+        let compacting = supervision::blocking(move || compact_to_free_space(&store));
+        if !compacting.await?.map_err(compaction_error)? {
+            let pause = began.elapsed() * MEASURING_PAUSE_FACTOR;
+            return Ok(Next::After(SHORTAGE_INTERVAL + pause));
+        }
+        let pause = self.pause_after_compaction;
+        self.pause_after_compaction = LONGEST_RETRY.min(pause * 2);
+        self.was_full = false;
+        Ok(Next::After(pause))
+    }
+}
+
 impl Service {
-    /// Runs forever. Versions of problems are deleted only while this process is on duty.
-    pub async fn run_maintenance(&self, settings: &Settings, duty: &LeaderDuty, cleaner: &Cleaner) {
-        let passes = self.repeat_passes(settings, duty, cleaner);
-        if settings.auto_compact {
-            tokio::join!(passes, self.compact_when_disk_is_full());
-        } else {
-            passes.await;
-        }
-    }
-
-    /// Runs forever.
-    async fn compact_when_disk_is_full(&self) {
-        let store = &self.operations.store;
-        let mut retry = FIRST_RETRY;
-        loop {
-            tokio::time::sleep(SHORTAGE_INTERVAL).await;
-            if store.has_disk_space() {
-                retry = FIRST_RETRY;
-                continue;
-            }
-            // Emptying the caches may be enough.
-            tokio::time::sleep(SHORTAGE_INTERVAL).await;
-            if store.has_disk_space() || store.is_out_of_space() {
-                continue;
-            }
-            let began = Instant::now();
-            match self.blocking(compact_to_free_space).await {
-                Ok(false) => tokio::time::sleep(began.elapsed() * MEASURING_PAUSE_FACTOR).await,
-                Ok(true) | Err(_) => {
-                    tokio::time::sleep(retry).await;
-                    retry = LONGEST_RETRY.min(retry * 2);
-                }
-            }
-        }
-    }
-
-    /// Runs forever.
-    async fn repeat_passes(&self, settings: &Settings, duty: &LeaderDuty, cleaner: &Cleaner) {
-        let interval = settings.maintenance_interval.0;
-        tokio::time::sleep(interval.min(FIRST_PASS)).await;
-        let mut due_bytes = MIN_SPARSE_BYTES;
-        loop {
-            let mut results = vec![cleaner.purge_obsolete_rows().await.map_err(Refusal::from)];
-            let keeps_all = settings.keep_versions.0.is_zero();
-            if !keeps_all && duty.may_begin_leader_work() {
-                results.push(self.prune_versions(settings).await);
-            } else {
-                let store = &self.operations.store;
-                store.report_data_at_risk(ExpiringData::Versions, false);
-            }
-            results.push(self.blocking(compact_if_erased_text_is_due).await);
-            if settings.auto_compact {
-                let next = self
-                    .blocking(move |it| compact_if_worthwhile(it, due_bytes))
-                    .await;
-                results.push(next.map(|it| due_bytes = it));
-            }
-            for error in results.into_iter().filter_map(Result::err) {
-                tracing::warn!(%error, "a step of the store's maintenance failed; retrying in the next pass");
-            }
-            tokio::time::sleep(interval).await;
-        }
-    }
-
     async fn prune_versions(&self, settings: &Settings) -> Result<(), Refusal> {
         let inventory = self.operations.library.with_inventory(Clone::clone);
         let store = &self.operations.store;
         let now = self.now();
-        let by_clock = ago(settings.keep_versions.0, now);
-        let replaced_before = ago(
-            settings.keep_versions.0,
-            store.expected_time().unwrap_or(now),
-        );
+        let by_clock = now - settings.keep_versions.0;
+        let replaced_before = store.expected_time().unwrap_or(now) - settings.keep_versions.0;
         let mut expired = Vec::new();
         let mut is_at_risk = false;
         for problem in inventory.problems() {
@@ -164,15 +211,17 @@ impl Service {
     }
 }
 
-/// Compacts the store if that fits and returns much. Returns whether it has tried.
+fn compaction_error(error: StoreError) -> PassError {
+    PassError::in_step("compact the store", &error)
+}
+
+/// Compacts the store if that fits and returns much. Returns whether it has.
 fn compact_to_free_space(store: &Store) -> Result<bool, StoreError> {
     if !store.can_free_space_by_compacting()? {
         return Ok(false);
     }
     tracing::info!("the disk is full: compacting the store");
-    if let Err(error) = store.compact(&()) {
-        tracing::warn!(%error, "failed to free disk space; retrying later");
-    }
+    store.compact(&())?;
     Ok(true)
 }
 
@@ -196,7 +245,3 @@ fn compact_if_worthwhile(store: &Store, due_bytes: u64) -> Result<u64, StoreErro
     Ok(MIN_SPARSE_BYTES.max(store.bytes_on_disk() / 4 * 5))
 }
 
-fn ago(span: Duration, now: Timestamp) -> Timestamp {
-    let millis = i64::try_from(span.as_millis()).unwrap_or(i64::MAX);
-    Timestamp(now.0.saturating_sub(millis))
-}

@@ -17,6 +17,7 @@ use judging::tenants::OPERATOR_TENANT;
 use serde::{Deserialize, Serialize};
 use store::records::Transaction;
 
+use supervision::jobs::{Job, Next, PassError, Schedule};
 use super::sources::members;
 use super::{HeldVersion, PendingVersion, ProblemError, UploadMode, VersionPrecondition, blocking};
 use crate::commands::retrying;
@@ -80,6 +81,25 @@ impl DirectoryHistory {
         let excess = self.sightings.len().saturating_sub(MAX_SIGHTINGS);
         self.sightings.drain(..excess);
         is_change
+    }
+}
+
+/// Stores the changed directories at the start, and after each trial of one.
+#[derive(Clone)]
+pub struct ChangedDirectoriesJob(pub Arc<Service>);
+
+impl Job for ChangedDirectoriesJob {
+    fn schedule(&self) -> Schedule {
+        Schedule::on_demand()
+    }
+
+    async fn pass(&mut self) -> Result<Next, PassError> {
+        self.0.adopt_changed_directories().await?;
+        Ok(Next::WhenWorkArrives)
+    }
+
+    async fn work_arrives(&mut self) {
+        self.0.problems.directory_tried.notified().await;
     }
 }
 

@@ -197,7 +197,7 @@ impl Service {
             Ok(())
         });
         if applying.await.is_ok() && self.problems.library.is_uploaded(id) {
-            crate::migrations::until_done(|| self.adopt_changed_directories()).await;
+            self.problems.directory_tried.notify_one();
         }
     }
 }

@@ -17,6 +17,6 @@ mod waiting;
 
 use files::ImportJob;
 pub use files::ImportJobs;
-pub use running::ImportRunner;
+pub use running::{ImportRunner, LostImportsJob};
 pub use status::{ImportList, ImportView, JobError, Status as ImportStatus};
 pub use waiting::StartedImport;

@@ -2,6 +2,7 @@
 
 use std::sync::{Arc, Weak};
 
+use tokio::sync::Notify;
 use actors::contests::Registry;
 use actors::problems::ProblemLibrary;
 use judging::run_spec::MaxLimits;
@@ -25,11 +26,14 @@ pub(crate) struct ProblemParts {
     pub(super) records: Records,
     pub(super) conversions: Conversions,
     pub(super) uploading: Uploading,
+    /// Signals the end of the trial of a directory whose problem has uploaded versions.
+    pub(super) directory_tried: Notify,
 }
 
 impl ProblemParts {
     pub(crate) fn new(parts: &ServiceDependencies, service: &Weak<Service>) -> Self {
         Self {
+            directory_tried: Notify::new(),
             public_problems: parts.public_problems,
             problem_quota: parts.problem_quota,
             imports: Arc::clone(&parts.imports),

@@ -4,19 +4,76 @@
 //! **Invariant**: every write stands for itself, and all gateways derive the same rules. The work
 //! therefore needs no leader, and is simply repeated after a crash.
 
+use std::sync::Arc;
 use std::collections::{BTreeSet, HashMap};
 use std::time::Duration;
 
 use actors::problems::{ScoringRuleWrites, UnknownVersionPolicy};
 use judging::ids::{ContentHash, ProblemId};
 
+use supervision::jobs::{Job, Next, PassError, Schedule};
 use super::{ProblemError, blocking};
 use crate::{Refusal, Service};
 
-/// The interval of checks for new versions, and the delay after a failure.
+/// The interval of checks for new versions.
 const INTERVAL: Duration = Duration::from_secs(1);
 /// The number of problems whose rules are written together.
 const BATCH: usize = 64;
+
+/// Stores the rules of each version that comes into use.
+#[derive(Clone)]
+pub struct ScoringRulesJob {
+    service: Arc<Service>,
+    /// The problems whose rules may be incomplete.
+    due: BTreeSet<ProblemId>,
+    seen: HashMap<ProblemId, ContentHash>,
+    /// The last revision of the library in which all versions had passed their trial.
+    settled_revision: Option<u64>,
+}
+
+impl ScoringRulesJob {
+    pub fn new(service: Arc<Service>) -> Self {
+        Self {
+            service,
+            due: BTreeSet::new(),
+            seen: HashMap::new(),
+            settled_revision: None,
+        }
+    }
+
+    /// Returns false if a new version has not passed its trial yet.
+    fn queue_new_versions(&mut self) -> bool {
+        let library = &self.service.problems.library;
+        let mut have_all_passed = true;
+        for package in library.list() {
+            if self.seen.get(&package.id) == Some(&package.hash) {
+                continue;
+            }
+            if library.has_passed_trial(&package) {
+                self.seen.insert(package.id.clone(), package.hash);
+                self.due.insert(package.id.clone());
+            } else {
+                have_all_passed = false;
+            }
+        }
+        have_all_passed
+    }
+}
+
+impl Job for ScoringRulesJob {
+    fn schedule(&self) -> Schedule {
+        Schedule::every(INTERVAL)
+    }
+
+    async fn pass(&mut self) -> Result<Next, PassError> {
+        let revision = Some(self.service.problems.library.list_revision());
+        if revision != self.settled_revision && self.queue_new_versions() {
+            self.settled_revision = revision;
+        }
+        self.service.store_due_rules(&mut self.due).await?;
+        Ok(Next::Interval)
+    }
+}
 
 impl Service {
     /// Makes the scores of a problem independent of its versions. Call it before the problem
@@ -33,47 +90,7 @@ impl Service {
         .await
     }
 
-    /// Runs forever.
-    pub(super) async fn keep_rules(&self) {
-        let mut due = BTreeSet::new();
-        let mut seen = HashMap::new();
-        let mut settled_revision = None;
-        loop {
-            let revision = Some(self.problems.library.list_revision());
-            if revision != settled_revision && self.find_new_versions(&mut seen, &mut due) {
-                settled_revision = revision;
-            }
-            if let Err(error) = self.store_due_rules(&mut due).await {
-                tracing::debug!(%error, "some scoring rules are not stored yet");
-            }
-            tokio::time::sleep(INTERVAL).await;
-        }
-    }
-
-    /// Adds the problems to `due` whose version in use is not in `seen`. Returns false if one has
-    /// not passed its trial yet.
-    fn find_new_versions(
-        &self,
-        seen: &mut HashMap<ProblemId, ContentHash>,
-        due: &mut BTreeSet<ProblemId>,
-    ) -> bool {
-        let library = &self.problems.library;
-        let mut have_all_passed = true;
-        for package in library.list() {
-            if seen.get(&package.id) == Some(&package.hash) {
-                continue;
-            }
-            if library.has_passed_trial(&package) {
-                seen.insert(package.id.clone(), package.hash);
-                due.insert(package.id.clone());
-            } else {
-                have_all_passed = false;
-            }
-        }
-        have_all_passed
-    }
-
-    /// Covers the problems that are gone. [`Service::keep_rules`] completes the others when their
+    /// Covers the problems that are gone. [`ScoringRulesJob`] completes the others when their
     /// files have arrived.
     pub(crate) async fn store_rules_of_submitted_problems(&self) -> Result<(), Refusal> {
         let submitted = self.blocking(store::Store::submitted_problems).await?;

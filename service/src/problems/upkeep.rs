@@ -1,66 +1,88 @@
 //! Keeps the files of uploaded versions in step with their records, and writes the records of
 //! versions that have none: those that a start finds on disk, as after a restore or a recovery.
 
+use std::sync::Arc;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use futures_util::future::{BoxFuture, Shared};
+use futures_util::FutureExt;
 use actors::problems::VersionRecord;
 use judging::records::Aggregate;
 
+use supervision::jobs::{Job, Next, PassError, Schedule};
 use super::blocking;
 use crate::{Refusal, Service};
 
-/// The interval of checks for files that are no longer used, and the delay after a failure.
+/// The interval of checks for files that are no longer used.
 const INTERVAL: Duration = Duration::from_secs(2);
 /// The number of versions that one commit adopts.
 const BATCH: usize = 256;
 
-impl Service {
-    /// Runs forever.
-    pub async fn maintain_problem_versions(&self) {
-        let settling = async {
-            loop {
-                let changed = self.problems.library.wait_for_version_change();
-                if self.settle_files().await {
-                    let _ = tokio::time::timeout(INTERVAL, changed).await;
-                } else {
-                    tokio::time::sleep(INTERVAL).await;
-                }
-            }
-        };
-        // This may wait for the broker, which must not delay the loading of a version.
-        let releasing = async {
-            loop {
-                let contests = self.problems.registry.current();
-                let library = &self.problems.library;
-                library.release_problems_of_ended_contests(&contests, self.now());
-                drop(contests);
-                if let Err(error) = self.release_expired_holds().await {
-                    tracing::debug!(%error, "failed to release the unused versions");
-                }
-                tokio::time::sleep(INTERVAL).await;
-            }
-        };
-        tokio::join!(settling, releasing, self.keep_rules());
+/// Applies commits to the files of the versions.
+#[derive(Clone)]
+pub struct VersionFilesJob {
+    service: Arc<Service>,
+    /// Resolves after a change since the last pass began.
+    changed: Shared<BoxFuture<'static, ()>>,
+}
+
+impl VersionFilesJob {
+    pub fn new(service: Arc<Service>) -> Self {
+        let changed = service.problems.library.wait_for_version_change();
+        Self {
+            changed: changed.boxed().shared(),
+            service,
+        }
+    }
+}
+
+impl Job for VersionFilesJob {
+    fn schedule(&self) -> Schedule {
+        Schedule::every(INTERVAL)
     }
 
-    /// Applies commits to the disk, and returns whether that worked. A failure is logged and
-    /// repaired later, because the commits count without it.
-    pub(super) async fn settle_files(&self) -> bool {
-        let library = self.problems.library.clone();
-        blocking(move || Ok(library.reconcile_versions()?))
-            .await
-            .is_ok()
+    async fn pass(&mut self) -> Result<Next, PassError> {
+        let library = self.service.problems.library.clone();
+        self.changed = library.wait_for_version_change().boxed().shared();
+        supervision::blocking(move || library.reconcile_versions()).await??;
+        Ok(Next::Interval)
     }
 
-    async fn release_expired_holds(&self) -> Result<(), Refusal> {
-        let library = &self.problems.library;
-        let now = self.now();
+    async fn work_arrives(&mut self) {
+        self.changed.clone().await;
+    }
+}
+
+/// Releases the versions that nothing uses any more. It may wait for the broker, which must not
+/// delay [`VersionFilesJob`].
+#[derive(Clone)]
+pub struct UnusedVersionsJob(pub Arc<Service>);
+
+impl Job for UnusedVersionsJob {
+    fn schedule(&self) -> Schedule {
+        Schedule::every(INTERVAL)
+    }
+
+    async fn pass(&mut self) -> Result<Next, PassError> {
+        let service = &self.0;
+        let library = &service.problems.library;
+        let now = service.now();
+        library.release_problems_of_ended_contests(&service.problems.registry.current(), now);
         if library.has_expired_version_holds(now) {
-            self.access().wait_for_cluster_changes().await?;
+            service.access().wait_for_cluster_changes().await?;
             library.release_expired_version_holds(now);
         }
-        Ok(())
+        Ok(Next::Interval)
+    }
+}
+
+impl Service {
+    /// Applies commits to the disk. [`VersionFilesJob`] repeats that after a failure, which is no
+    /// error here because the commits count without it.
+    pub(super) async fn settle_files(&self) {
+        let library = self.problems.library.clone();
+        let _ = blocking(move || Ok(library.reconcile_versions()?)).await;
     }
 
     /// Writes the records of the marks that the start has found on disk.

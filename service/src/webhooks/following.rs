@@ -61,7 +61,7 @@ impl Webhooks {
         let cursor = records
             .get(&WEBHOOK_CURSOR.key([]))?
             .unwrap_or(Cursor::starting_after(since));
-        let health = HealthTracker::resume(records);
+        let health = HealthTracker::resume(records, &self.health);
         let following = Following {
             service: Arc::clone(service),
             receivers: HashMap::new(),
@@ -69,13 +69,10 @@ impl Webhooks {
             consumer: LogConsumer::resume(records, WEBHOOK_CURSOR.key([]), cursor, BATCH)
                 .map_err(|it| failed(&it))?,
             pending: self.pending.writer(),
-            health: Arc::clone(&health),
+            health,
             notices: NoticeDeliveries::default(),
         };
-        tokio::select! {
-            stopped = following.run() => stopped,
-            never = self.keep_storing_health(&health) => match never {},
-        }
+        following.run().await
     }
 }
 

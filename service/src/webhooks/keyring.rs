@@ -7,14 +7,16 @@
 //! **Invariants**: a key is in the stream before anything that it has sealed. Each key has its own
 //! record, so gateways that share keys at once, or while they are apart, never conflict.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use supervision::jobs::{Job, Next, PassError, Schedule};
 use super::Webhooks;
 use super::records::SHARED_KEYS;
 use super::sealing::Key;
-use crate::Refusal;
+use crate::{Refusal, Service};
 
 const SHARING_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -33,25 +35,43 @@ impl SharedKey {
     }
 }
 
-impl Webhooks {
-    /// Shares the keys that only this gateway has, and logs what no key opens. A gateway goes on
-    /// checking, because a snapshot may replace its records.
-    pub async fn share_keys(&self) {
-        while let Err(error) = self.share_and_check_keys().await {
-            tracing::debug!(%error, "failed to share the webhook keys; retrying");
-            tokio::time::sleep(SHARING_INTERVAL).await;
-        }
-        if !self.settings.keys.is_in_cluster {
-            return;
-        }
-        loop {
-            tokio::time::sleep(SHARING_INTERVAL).await;
-            if let Err(error) = self.share_all_keys().await {
-                tracing::debug!(%error, "failed to share the webhook keys; retrying");
-            }
+/// Shares the keys that only this gateway has, and logs once what no key opens.
+#[derive(Clone)]
+pub struct WebhookKeysJob {
+    service: Arc<Service>,
+    has_checked: bool,
+}
+
+impl WebhookKeysJob {
+    pub fn new(service: Arc<Service>) -> Self {
+        Self {
+            service,
+            has_checked: false,
         }
     }
+}
 
+impl Job for WebhookKeysJob {
+    fn schedule(&self) -> Schedule {
+        Schedule::every(SHARING_INTERVAL)
+    }
+
+    async fn pass(&mut self) -> Result<Next, PassError> {
+        let webhooks = self.service.webhooks();
+        match self.has_checked {
+            true => webhooks.share_all_keys().await?,
+            false => webhooks.share_and_check_keys().await?,
+        }
+        self.has_checked = true;
+        // A snapshot may replace the records of a gateway.
+        match webhooks.settings.keys.is_in_cluster {
+            true => Ok(Next::Interval),
+            false => Ok(Next::WhenWorkArrives),
+        }
+    }
+}
+
+impl Webhooks {
     /// Returns the keys for the stored responses to requests. The first one seals, and is in no
     /// record. A gateway without a secret has none.
     pub(crate) fn request_keys(&self) -> Result<Vec<Key>, Refusal> {

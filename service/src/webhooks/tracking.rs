@@ -6,8 +6,7 @@
 
 use std::cmp::Reverse;
 use std::collections::{HashMap, HashSet};
-use std::convert::Infallible;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use cluster::cursor::HEALTH_KEY_PREFIX;
@@ -17,11 +16,12 @@ use parking_lot::Mutex;
 use store::records::Records;
 use tokio::sync::Notify;
 
+use supervision::jobs::{Job, Next, PassError, Schedule};
 use super::Webhooks;
 use super::health::{FailedAttempt, ReceiverHealth, TenantHealth};
 use super::records::RECEIVER_HEALTH;
 use super::sending::Letter;
-use crate::Refusal;
+use crate::{Refusal, Service};
 
 /// The least interval between two writes of a tenant's record.
 const WRITE_INTERVAL: Duration = Duration::from_secs(2);
@@ -38,7 +38,14 @@ const MAX_MESSAGE_CHARS: usize = 200;
 #[derive(Default)]
 pub(super) struct HealthTracker {
     tenants: Mutex<Tenants>,
-    changed: Notify,
+    changed: Arc<Notify>,
+}
+
+/// Connects the deliveries of this server with the job that stores their health.
+#[derive(Default)]
+pub(super) struct CurrentTracker {
+    tracker: Mutex<Weak<HealthTracker>>,
+    changed: Arc<Notify>,
 }
 
 #[derive(Default)]
@@ -80,10 +87,13 @@ pub(super) struct TrackedEvent {
 
 impl HealthTracker {
     /// Continues from the stored health. Pending events are counted again as the log is read.
-    pub(super) fn resume(records: &Records) -> Arc<Self> {
+    pub(super) fn resume(records: &Records, current: &CurrentTracker) -> Arc<Self> {
         // An unreadable record must not stop the deliveries. The next write replaces it.
         let stored = records.all_with_prefix(&RECEIVER_HEALTH.all());
-        let tracker = Self::default();
+        let tracker = Arc::new(Self {
+            tenants: Mutex::default(),
+            changed: Arc::clone(&current.changed),
+        });
         for (key, all) in stored.unwrap_or_default() {
             let tenant = key.trim_start_matches(HEALTH_KEY_PREFIX);
             let webhooks = all.webhooks.into_iter();
@@ -97,7 +107,9 @@ impl HealthTracker {
                 tracker.with_state(tenant, &name, |it| it.health = health);
             }
         }
-        Arc::new(tracker)
+        *current.tracker.lock() = Arc::downgrade(&tracker);
+        current.changed.notify_one();
+        tracker
     }
 
     /// Begins to count an event for the receiver at `url`.
@@ -282,20 +294,37 @@ impl Drop for TrackedEvent {
     }
 }
 
-impl Webhooks {
-    /// Stores the health of each tenant soon after it changes.
-    pub(super) async fn keep_storing_health(&self, tracker: &HealthTracker) -> Infallible {
-        loop {
-            tracker.changed.notified().await;
-            let unsaved = std::mem::take(&mut tracker.tenants.lock().unsaved);
-            if let Err(error) = self.store_health(tracker, &unsaved).await {
-                tracing::debug!(%error, "failed to store the health of webhooks; retrying");
-                unsaved.iter().for_each(|it| tracker.mark_unsaved(it));
-            }
-            tokio::time::sleep(WRITE_INTERVAL).await;
-        }
+/// Stores the health of each tenant soon after it changes.
+#[derive(Clone)]
+pub struct WebhookHealthJob(pub Arc<Service>);
+
+impl Job for WebhookHealthJob {
+    fn schedule(&self) -> Schedule {
+        Schedule::on_demand().with_min_pause(WRITE_INTERVAL)
     }
 
+    async fn pass(&mut self) -> Result<Next, PassError> {
+        let webhooks = self.0.webhooks();
+        let Some(tracker) = webhooks.health.tracker.lock().upgrade() else {
+            return Ok(Next::WhenWorkArrives);
+        };
+        let unsaved = std::mem::take(&mut tracker.tenants.lock().unsaved);
+        if unsaved.is_empty() {
+            return Ok(Next::WhenWorkArrives);
+        }
+        if let Err(error) = webhooks.store_health(&tracker, &unsaved).await {
+            unsaved.iter().for_each(|tenant| tracker.mark_unsaved(tenant));
+            return Err(error.into());
+        }
+        Ok(Next::WhenWorkArrives)
+    }
+
+    async fn work_arrives(&mut self) {
+        self.0.webhooks().health.changed.notified().await;
+    }
+}
+
+impl Webhooks {
     async fn store_health(
         &self,
         tracker: &HealthTracker,

@@ -1,4 +1,4 @@
-//! The background task that keeps the object store up to date: it probes it, deletes unreferenced
+//! The background job that keeps the object store up to date: it probes it, deletes unreferenced
 //! objects and moves files there.
 //!
 //! **Invariant**: uploads and deletions never overlap. If content gets a new reference while its
@@ -6,8 +6,9 @@
 
 use std::time::{Duration, Instant};
 
+use supervision::jobs::{Job, Next, PassError, Schedule};
 use super::uploading::Cursor;
-use crate::error::in_full;
+use supervision::format_error_chain;
 use crate::{Store, StoreError};
 
 /// The pause between two rounds, unless more work is waiting.
@@ -17,8 +18,10 @@ const PROBE_INTERVAL: Duration = Duration::from_secs(5);
 const SWEEP_INTERVAL: Duration = Duration::from_secs(600);
 const DELETIONS_PER_ROUND: usize = 1000;
 
+#[derive(Clone)]
 struct Tiering {
     store: Store,
+    /// `None` before the first round.
     cursor: Option<Cursor>,
     next_probe: Instant,
     next_sweep: Instant,
@@ -44,28 +47,33 @@ impl Store {
         remote.tier.is_some() || remote.is_in_use()
     }
 
-    /// Moves files to the object store and deletes unreferenced objects. Runs forever, and must run
-    /// only once for a store.
-    pub async fn maintain_object_store(self) {
-        let mut tiering = Tiering {
-            cursor: self.saved_upload_cursor(),
+    /// Returns the job that moves files to the object store and deletes unreferenced objects. It
+    /// must run only once for a store.
+    pub fn object_store_job(self) -> impl Job + Clone + Send {
+        Tiering {
             store: self,
+            cursor: None,
             next_probe: Instant::now(),
             next_sweep: Instant::now(),
             next_shard: uuid::Uuid::new_v4().as_bytes()[0],
             is_failing: None,
-        };
-        loop {
-            let round = supervision::blocking(move || (tiering.round(), tiering));
-            let result;
-            (result, tiering) = match round.await {
-                Ok(finished) => finished,
-                Err(error) => panic!("the maintenance of the object store failed: {error}"),
-            };
-            tiering.report(result.as_ref().err());
-            if !matches!(result, Ok(true)) {
-                tokio::time::sleep(ROUND_INTERVAL).await;
-            }
+        }
+    }
+}
+
+impl Job for Tiering {
+    fn schedule(&self) -> Schedule {
+        Schedule::every(ROUND_INTERVAL)
+    }
+
+    async fn pass(&mut self) -> Result<Next, PassError> {
+        let mut own = self.clone();
+        let result;
+        (result, *self) = supervision::blocking(move || (own.round(), own)).await?;
+        self.report(result.as_ref().err());
+        match result? {
+            true => Ok(Next::After(Duration::ZERO)),
+            false => Ok(Next::Interval),
         }
     }
 }
@@ -74,6 +82,7 @@ impl Tiering {
     /// Returns whether more work is waiting.
     fn round(&mut self) -> Result<bool, StoreError> {
         let store = self.store.clone();
+        self.cursor = self.cursor.or_else(|| store.saved_upload_cursor());
         let remote = &store.shared.artifacts.remote;
         let age = remote
             .tier
@@ -160,7 +169,7 @@ impl Tiering {
         match error {
             Some(error) => tracing::error!(
                 location,
-                error = in_full(error),
+                error = format_error_chain(error),
                 "cannot use the object store; files stay on disk until it works"
             ),
             None => tracing::info!(location, "the object store is available"),

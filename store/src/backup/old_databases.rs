@@ -11,7 +11,7 @@ use super::installing::{SET_ASIDE, entry_names, is_of_database};
 use super::progress::Progress;
 use crate::StoreError;
 use crate::database::checkpoint::Checkpoint;
-use crate::error::in_full;
+use supervision::format_error_chain;
 use crate::recovery::audit;
 use crate::recovery::offline::OfflineDatabase;
 use crate::schema::layouts::add_to_digest;
@@ -51,7 +51,7 @@ impl OldDatabase {
         let database = match OfflineDatabase::read(&self.path, progress) {
             Ok(database) => database,
             Err(error) if is_forbidden(&error) => return Err(error),
-            Err(error) => return Ok(Some(in_full(&error))),
+            Err(error) => return Ok(Some(format_error_chain(&error))),
         };
         let mut digest = [0; 32];
         // The digest shows whether an unreadable page had records.

@@ -431,11 +431,8 @@ async fn a_snapshot_has_no_derived_rows_and_its_receiver_builds_them() {
     peer.import_snapshot(&file).await.unwrap();
     assert_eq!(derived_rows(&peer), Writes::new());
     check_records(&peer);
-    let building = tokio::spawn(peer.clone().maintain_derived_rows());
-    while !peer.shared.with(State::read).unwrap().has_times() {
-        tokio::time::sleep(STEP_PAUSE).await;
-    }
-    building.abort();
+    peer.clone().derived_rows_job().pass().await.unwrap();
+    assert!(peer.shared.with(State::read).unwrap().has_times());
     assert_eq!(
         peer.contests_with_member("i0").unwrap(),
         Some(vec!["c0".into()])

@@ -5,7 +5,7 @@ use judging::ids::{ContestId, ProblemId, Timestamp};
 use judging::records::{DECISION, RecordType};
 use judging::submissions::Submission;
 
-use crate::error::in_full;
+use supervision::format_error_chain;
 use crate::{Store, StoreError};
 
 impl Store {
@@ -99,7 +99,7 @@ impl Store {
     #[must_use]
     pub fn must_defer_judging(&self, submission: &Submission) -> bool {
         self.is_problem_paused(submission).unwrap_or_else(|error| {
-            let error = in_full(&error);
+            let error = format_error_chain(&error);
             tracing::error!(submission = %submission.id, error, "failed to read pauses; waiting");
             true
         })

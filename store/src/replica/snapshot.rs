@@ -21,7 +21,7 @@ use tokio::sync::oneshot;
 use self::parts::{Part, invalid, read_array};
 use crate::database::Database;
 use crate::database::checkpoint::Checkpoint;
-use crate::error::in_full;
+use supervision::format_error_chain;
 use crate::event_log::LogError;
 use crate::writer::requests::{Request, SnapshotReply};
 use crate::{DatabaseLoader, ExportSink, Shared, Store, StoreError};
@@ -93,7 +93,7 @@ pub(crate) fn answer(shared: &Shared, snapshot: &Path, reply: SnapshotReply, bea
             .join()
             .unwrap_or_else(|panic| std::panic::resume_unwind(panic))
     });
-    let done = done.map_err(|error| LogError::Failed(in_full(&error)));
+    let done = done.map_err(|error| LogError::Failed(format_error_chain(&error)));
     // The caller may have stopped waiting.
     drop(reply.send(done));
 }

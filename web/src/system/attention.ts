@@ -36,7 +36,7 @@ export function disksOf({ store, cluster }: SystemStatus) {
 }
 
 export function ofSystem(status: SystemStatus): Concern[] {
-  const { actors, admission, cluster, pools } = status;
+  const { actors, admission, cluster, pools, tasks } = status;
   const bad = (subject: string, message: string): Concern => ({ tone: "bad", subject, message });
   const breakers = [...admission.breakers, ...pools.map((pool) => [`of the pool ${pool.kind}`, pool.breaker] as const)];
   return [
@@ -50,6 +50,9 @@ export function ofSystem(status: SystemStatus): Concern[] {
     ...disksOf(status).flatMap(({ name, disk }): Concern[] =>
       disk.warning ? [{ tone: "warn", subject: cluster ? `Disk of ${name}` : "Disk", message: disk.warning }] : [],
     ),
+    ...tasks
+      .filter((task) => task.failing)
+      .map((task) => bad(`Background task ${task.name}`, `failed ${count(task.failures, "time")}; ${task.error ?? ""}`)),
     ...actors
       .filter((one) => !isHealthy(one))
       .map((one): Concern => ({

@@ -8,6 +8,7 @@ use futures_util::future::join_all;
 use store::records::RecordError;
 use uuid::Uuid;
 
+use supervision::jobs::{Job, Next, PassError, Schedule};
 use super::{HostOrderError, WORKSPACES, WorkspaceDirectory};
 use crate::link::HostOrder;
 use crate::state::{Reason, Workspace, after, until};
@@ -17,7 +18,10 @@ use crate::state::{Reason, Workspace, after, until};
 pub(super) const LOST_REVISION: u64 = 1 << 50;
 /// How long to wait for an update from a host. A disconnected host reconnects within seconds.
 const HOST_RECONNECT_TIMEOUT: Duration = Duration::from_secs(15);
-const SWEEP_INTERVAL: Duration = Duration::from_secs(60);
+const INTERVAL: Duration = Duration::from_secs(2);
+/// A starting workspace goes through several states in quick succession, which one write takes.
+const MIN_PAUSE: Duration = Duration::from_millis(30);
+const SWEEP_INTERVAL: Duration = Duration::from_mins(1);
 
 /// Returns the order that gives a workspace on its host the final state that a gateway has set.
 pub(super) fn order_to_end(Workspace { head, status }: &Workspace) -> HostOrder {
@@ -38,37 +42,50 @@ impl Workspace {
     }
 }
 
+#[derive(Clone)]
+struct MaintenanceJob {
+    directory: Arc<WorkspaceDirectory>,
+    keep: Duration,
+    may_live: Arc<dyn Fn(&str) -> bool + Send + Sync>,
+    swept_at: Instant,
+}
+
+impl Job for MaintenanceJob {
+    fn schedule(&self) -> Schedule {
+        Schedule::every(INTERVAL).with_min_pause(MIN_PAUSE)
+    }
+
+    async fn pass(&mut self) -> Result<Next, PassError> {
+        let directory = &self.directory;
+        let orphans = directory.orphans(&|host| (self.may_live)(host));
+        let ended = join_all(orphans.into_iter().map(|it| directory.give_up(it))).await;
+        let stored = directory.store_changed_workspaces().await;
+        if self.swept_at.elapsed() > SWEEP_INTERVAL {
+            directory.sweep(self.keep).await?;
+            self.swept_at = Instant::now();
+        }
+        stored.and(ended.into_iter().collect())?;
+        Ok(Next::Interval)
+    }
+
+    async fn work_arrives(&mut self) {
+        self.directory.changed.notified().await;
+    }
+}
+
 impl WorkspaceDirectory {
-    /// Runs the maintenance loop and never returns. `may_live` is called for a host that is not
-    /// connected to this gateway. It returns true if the cluster still sees the host, or if that is
-    /// unknown.
-    pub async fn run_maintenance(self: Arc<Self>, keep: Duration, may_live: impl Fn(&str) -> bool) {
-        let mut swept = Instant::now();
-        loop {
-            let ended = join_all(
-                self.orphans(&may_live)
-                    .into_iter()
-                    .map(|it| self.give_up(it)),
-            )
-            .await;
-            let mut done = self
-                .store_changed_workspaces()
-                .await
-                .and(ended.into_iter().collect());
-            if swept.elapsed() > SWEEP_INTERVAL {
-                swept = Instant::now();
-                done = done.and(self.sweep(keep).await);
-            }
-            if let Err(error) = done {
-                tracing::warn!(%error, "failed to update workspace records; retrying");
-                tokio::time::sleep(Duration::from_secs(5)).await;
-            }
-            let changed = tokio::time::timeout(Duration::from_secs(2), self.changed.notified());
-            if changed.await.is_ok() {
-                // Batch the writes: a starting workspace goes through several states in quick
-                // succession.
-                tokio::time::sleep(Duration::from_millis(30)).await;
-            }
+    /// Returns the job. `may_live` is called for a host that is not connected to this gateway. It
+    /// returns true if the cluster still sees the host, or if that is unknown.
+    pub fn maintenance_job(
+        self: Arc<Self>,
+        keep: Duration,
+        may_live: Arc<dyn Fn(&str) -> bool + Send + Sync>,
+    ) -> impl Job + Clone + Send {
+        MaintenanceJob {
+            directory: self,
+            keep,
+            may_live,
+            swept_at: Instant::now(),
         }
     }
 

@@ -54,7 +54,7 @@ impl Cleaner {
     }
 
     async fn deletes(&self) -> usize {
-        pass(self.clone()).await.unwrap().submissions
+        clean_up(self).await.unwrap().submissions
     }
 
     async fn set(&self, kind: &'static str, key: &str, value: impl Serialize) {

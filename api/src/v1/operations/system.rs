@@ -17,6 +17,7 @@ use gavel_service::operations::running::RunningView;
 use gavel_service::views::times;
 use gavel_service::{Scope, StoreView};
 use serde::{Deserialize, Serialize};
+use supervision::jobs::TaskStatus;
 use supervision::{ActorStatus, PanicPlace};
 use utoipa::ToSchema;
 
@@ -33,6 +34,8 @@ pub(crate) struct SystemView {
     draining: bool,
     /// Long-lived actors and threads by name; children by kind.
     actors: Vec<ActorStatus>,
+    /// The background tasks that work in passes, by name.
+    tasks: Vec<TaskStatus>,
     /// The state of admission control and its circuit breakers.
     admission: GateStatus,
     pools: Vec<PoolView>,
@@ -156,6 +159,7 @@ pub(crate) async fn read(
         uptime_ms: times::millis(system.since.elapsed()),
         draining: system.is_draining(),
         actors: system.supervision.registry().snapshot(),
+        tasks: system.supervision.jobs().snapshot(),
         admission,
         pools: pools.into_iter().map(pool).collect(),
         queue: QueueView {
@@ -244,6 +248,14 @@ pub(crate) enum Fault {
         /// The number of upcoming sandbox creations that fail.
         failures: u64,
     },
+    /// A pass of a background task. The response is sent when it has ended.
+    Pass {
+        /// The name of the task.
+        task: String,
+        /// Whether the passes fail until the next such request.
+        #[serde(default)]
+        fails: bool,
+    },
 }
 
 /// Where an actor panics.
@@ -261,7 +273,8 @@ pub(crate) struct Planted {
     hit: bool,
 }
 
-/// Makes an actor panic or a sandbox backend fail. Returns 404 unless `debug.faults` is on.
+/// Makes an actor panic, a sandbox backend fail or a background task run. Returns 404 unless
+/// `debug.faults` is on.
 pub(crate) async fn plant(
     system: web::Data<System>,
     Authenticated(caller): Authenticated,
@@ -287,6 +300,7 @@ pub(crate) async fn plant(
             pool.inspect(|pool| pool.inject_failures(*failures))
                 .is_some()
         }
+        Fault::Pass { task, fails } => system.supervision.jobs().run_pass(task, *fails).await,
     };
     Ok(web::Json(Planted { hit }))
 }

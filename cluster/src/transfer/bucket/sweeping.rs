@@ -5,14 +5,13 @@
 //! cluster uses the same prefix.
 
 use std::collections::HashSet;
-use std::convert::Infallible;
 use std::time::Duration;
 
 use actors::problems::{Inventory, VersionState};
 use judging::ids::{ContentHash, ProblemId, Timestamp};
 use judging::records::{CLUSTER, RecordType};
-use store::records::{RecordError, Records};
-use supervision::clock::Clock;
+use store::records::Records;
+use supervision::jobs::{Job, Next, PassError, Schedule};
 
 use super::{PackageBucket, SWEEP_MARKER, directory};
 use crate::transfer::TransferError;
@@ -22,43 +21,49 @@ const BUCKET_USER: RecordType<String, 0> = RecordType::new(CLUSTER, "bucket-user
 
 /// How long a deleted version stays. It is far longer than an upload, or the skew between clocks.
 const GRACE_MS: i64 = 24 * 3_600_000;
-const INTERVAL: Duration = Duration::from_secs(3600);
-const RETRY_DELAY: Duration = Duration::from_secs(60);
+const INTERVAL: Duration = Duration::from_hours(1);
+const FIRST_RETRY: Duration = Duration::from_secs(2);
+
+#[derive(Clone)]
+struct SweepingJob {
+    bucket: PackageBucket,
+    records: Records,
+}
+
+impl Job for SweepingJob {
+    fn schedule(&self) -> Schedule {
+        // A gateway needs its broker for the first pass.
+        Schedule::every(INTERVAL).with_retries(FIRST_RETRY, INTERVAL)
+    }
+
+    async fn pass(&mut self) -> Result<Next, PassError> {
+        let records = &self.records;
+        let key = BUCKET_USER.key([]);
+        let Some(user) = records.get(&key)? else {
+            records.set(&key, &uuid::Uuid::new_v4().to_string()).await?;
+            return Ok(Next::After(Duration::ZERO));
+        };
+        let own = self.bucket.clone();
+        let versions = Inventory::from_records(records)?;
+        let now = records.store().clock().now();
+        let sweeping = supervision::blocking(move || {
+            own.bucket.register_directory_user(&own.root, &user)?;
+            own.bucket
+                .check_sole_directory_user(&own.root, &user, "another cluster")?;
+            own.sweep(&versions, now)
+        });
+        let swept = sweeping.await?;
+        swept.map_err(|error| PassError::in_step("remove deleted problem versions", &error))?;
+        Ok(Next::Interval)
+    }
+}
 
 impl PackageBucket {
-    /// Sweeps now, and then every hour.
-    ///
-    /// # Errors
-    /// If the records cannot be read.
-    pub async fn sweep_periodically(
-        &self,
-        records: &Records,
-        clock: &dyn Clock,
-    ) -> Result<Infallible, RecordError> {
-        loop {
-            let key = BUCKET_USER.key([]);
-            let Some(user) = records.get(&key)? else {
-                records.set(&key, &uuid::Uuid::new_v4().to_string()).await?;
-                continue;
-            };
-            let own = self.clone();
-            let versions = Inventory::from_records(records)?;
-            let now = clock.now();
-            let swept = supervision::blocking(move || {
-                own.bucket.register_directory_user(&own.root, &user)?;
-                own.bucket
-                    .check_sole_directory_user(&own.root, &user, "another cluster")?;
-                own.sweep(&versions, now)
-            })
-            .await;
-            let delay = match swept.unwrap_or(Err(TransferError::Ended)) {
-                Ok(()) => INTERVAL,
-                Err(error) => {
-                    tracing::warn!(%error, "failed to remove deleted problem versions");
-                    RETRY_DELAY
-                }
-            };
-            tokio::time::sleep(delay).await;
+    /// Returns the job that sweeps now, and then every hour. Only the leader needs to run it.
+    pub fn sweeping_job(self, records: Records) -> impl Job + Clone + Send {
+        SweepingJob {
+            bucket: self,
+            records,
         }
     }
 

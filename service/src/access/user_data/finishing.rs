@@ -1,4 +1,4 @@
-//! The task that finishes erasures, also after a crash or an outage. Every gateway runs it. It also
+//! The job that finishes erasures, also after a crash or an outage. Every gateway runs it. It also
 //! deletes the files and the compiled programs of withdrawn runs.
 //!
 //! **Invariant**: an erasure counts as finished only when its records, submissions, files, objects,
@@ -15,39 +15,59 @@ use judging::erasures::Erasure;
 use store::{CleanupStep, ErasureStage};
 use tokio::time::Instant;
 
+use supervision::jobs::{Job, Next, PassError, Schedule};
 use super::erasing::{COMMIT_MS, Extent, FOLLOW_UPS};
 use crate::commands::retrying;
-use crate::{Refusal, Service};
+use crate::Service;
 
 const INTERVAL: Duration = Duration::from_millis(250);
-const RETRY_DELAY: Duration = Duration::from_secs(2);
 /// A round empties the compile cache, and some clients withdraw every run.
 const WITHDRAWAL_ROUND_INTERVAL: Duration = Duration::from_secs(600);
 
 /// The erasures whose submissions are gone, each with the round that deletes its programs.
 type Rounds = HashMap<String, (Erasure, i64)>;
 
-impl Service {
-    /// Runs forever.
-    pub async fn run_erasure_loop(&self, programs: &Arc<CompiledProgramEraser>) {
-        let mut begun = Rounds::new();
-        let mut asked = Vec::new();
-        let mut withdrawal_round_at = Instant::now();
-        loop {
-            let erasures = self
-                .advance_erasures(programs, &mut begun, &mut asked)
-                .await;
-            let withdrawals = self
-                .finish_withdrawals(programs, &mut withdrawal_round_at)
-                .await;
-            if let Err(error) = erasures.and(withdrawals) {
-                tracing::debug!(%error, "an erasure has to wait");
-                tokio::time::sleep(RETRY_DELAY).await;
-            }
-            tokio::time::sleep(INTERVAL).await;
+/// Finishes erasures and withdrawals.
+#[derive(Clone)]
+pub struct ErasuresJob {
+    service: Arc<Service>,
+    programs: Arc<CompiledProgramEraser>,
+    begun: Rounds,
+    asked: Vec<String>,
+    withdrawal_round_at: Instant,
+}
+
+impl ErasuresJob {
+    pub fn new(service: Arc<Service>, programs: Arc<CompiledProgramEraser>) -> Self {
+        Self {
+            service,
+            programs,
+            begun: Rounds::new(),
+            asked: Vec::new(),
+            withdrawal_round_at: Instant::now(),
         }
     }
+}
 
+impl Job for ErasuresJob {
+    fn schedule(&self) -> Schedule {
+        Schedule::every(INTERVAL)
+    }
+
+    async fn pass(&mut self) -> Result<Next, PassError> {
+        let erasures = self
+            .service
+            .advance_erasures(&self.programs, &mut self.begun, &mut self.asked)
+            .await;
+        let withdrawals = self
+            .service
+            .finish_withdrawals(&self.programs, &mut self.withdrawal_round_at)
+            .await;
+        erasures.and(withdrawals).map(|()| Next::Interval)
+    }
+}
+
+impl Service {
     /// `asked` has the erasures of which the hosts of workspaces were told. The directory of
     /// workspaces repeats an order that has failed.
     async fn advance_erasures(
@@ -55,7 +75,7 @@ impl Service {
         programs: &Arc<CompiledProgramEraser>,
         begun: &mut Rounds,
         asked: &mut Vec<String>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), PassError> {
         let store = &self.users.store;
         let records = &self.users.records;
         let unfinished = store.unfinished_erasures()?;
@@ -103,7 +123,7 @@ impl Service {
         &self,
         programs: &Arc<CompiledProgramEraser>,
         round_at: &mut Instant,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), PassError> {
         let store = &self.users.store;
         if Instant::now() >= *round_at
             && let Some(last) = store.last_withdrawn_program()?
@@ -125,7 +145,7 @@ impl Service {
         &self,
         programs: &Arc<CompiledProgramEraser>,
         begun: &Rounds,
-    ) -> Result<Rounds, Refusal> {
+    ) -> Result<Rounds, PassError> {
         let store = &self.users.store;
         // A record is read before its stage, so that a later erasure never takes an earlier stage.
         let mut erasures = HashMap::new();
@@ -174,7 +194,7 @@ impl Service {
     }
 }
 
-async fn delete_programs(programs: &Arc<CompiledProgramEraser>, round: i64) -> Result<(), Refusal> {
+async fn delete_programs(programs: &Arc<CompiledProgramEraser>, round: i64) -> Result<(), PassError> {
     let deleted = programs.erase_for_round(round).await;
-    deleted.map_err(|error| Refusal::internal("delete compiled programs", &error))
+    deleted.map_err(|error| PassError::in_step("delete compiled programs", &error))
 }

@@ -1,9 +1,8 @@
-//! Deletes the data of a removed tenant. One commit records the decision, and a task then deletes
+//! Deletes the data of a removed tenant. One commit records the decision, and a job then deletes
 //! each object in the usual way.
 //!
 //! **Invariant**: every step can be repeated, and the decision is deleted last.
 
-use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,6 +11,7 @@ use judging::ids::{ProblemId, UserId};
 use judging::records::Aggregate;
 use judging::tenants::OPERATOR_TENANT;
 
+use supervision::jobs::{Job, Next, PassError, Schedule};
 use super::erasing::Extent;
 use super::notices::ErasedData;
 use super::{Owner, Person};
@@ -25,6 +25,25 @@ use crate::{Caller, Refusal, Scope, Service};
 const INTERVAL: Duration = Duration::from_secs(1);
 /// Users per commit.
 const BATCH: usize = 200;
+
+/// Deletes the data of removed tenants. Only the leader needs to run it.
+#[derive(Clone)]
+pub struct TenantDataJob(pub Arc<Service>);
+
+impl Job for TenantDataJob {
+    fn schedule(&self) -> Schedule {
+        Schedule::every(INTERVAL)
+    }
+
+    async fn pass(&mut self) -> Result<Next, PassError> {
+        let service = &self.0;
+        for (name, force) in service.records_below(TENANT_DELETIONS.all()).await? {
+            service.access().wait_for_cluster_changes().await?;
+            service.delete_data_of(&name, force).await?;
+        }
+        Ok(Next::Interval)
+    }
+}
 
 impl Service {
     /// Removes a tenant unless that has happened, and has its data deleted in the background.
@@ -62,17 +81,6 @@ impl Service {
             Ok(tx.commit().await?)
         })
         .await
-    }
-
-    /// Carries out those deletions. After an error, the next call resumes from the records.
-    pub async fn run_tenant_deletion_loop(self: &Arc<Self>) -> Result<Infallible, Refusal> {
-        loop {
-            for (name, force) in self.records_below(TENANT_DELETIONS.all()).await? {
-                self.access().wait_for_cluster_changes().await?;
-                self.delete_data_of(&name, force).await?;
-            }
-            tokio::time::sleep(INTERVAL).await;
-        }
     }
 
     async fn delete_data_of(self: &Arc<Self>, name: &str, force: bool) -> Result<(), Refusal> {

@@ -16,6 +16,7 @@ use judging::definitions::Editor;
 use judging::packages::{self, AllowedDeviations};
 use judging::records::Aggregate;
 
+use supervision::jobs::{Job, Next, PassError, Schedule};
 use super::ImportJob;
 use super::status::JobRecord;
 use crate::commands::retrying;
@@ -43,21 +44,24 @@ pub struct ImportRunner {
     pub problems_changed: Arc<dyn Fn() + Send + Sync>,
 }
 
+/// Fails the imports whose files are gone.
+#[derive(Clone)]
+pub struct LostImportsJob(pub ImportRunner);
+
+impl Job for LostImportsJob {
+    fn schedule(&self) -> Schedule {
+        Schedule::every(SWEEP_INTERVAL)
+    }
+
+    async fn pass(&mut self) -> Result<Next, PassError> {
+        self.0.fail_lost_jobs().await?;
+        Ok(Next::Interval)
+    }
+}
+
 impl ImportRunner {
     /// Runs forever.
     pub async fn run(self) {
-        let sweeping = async {
-            loop {
-                if let Err(error) = self.fail_lost_jobs().await {
-                    tracing::warn!(%error, "failed to look for lost import jobs");
-                }
-                tokio::time::sleep(SWEEP_INTERVAL).await;
-            }
-        };
-        tokio::join!(self.run_jobs(), sweeping);
-    }
-
-    async fn run_jobs(&self) {
         let imports = &self.service.problems.imports;
         let mut started = HashSet::new();
         let mut running = FuturesUnordered::new();
