@@ -160,11 +160,6 @@ fn access(config: &Config, found: &mut Found) {
 fn websocket(config: &Config, found: &mut Found) {
     let websocket = &config.websocket;
     found.must(
-        websocket.max_sessions >= 1,
-        "websocket.max_sessions",
-        "must be at least 1",
-    );
-    found.must(
         websocket.max_frame.0 >= 256,
         "websocket.max_frame",
         "must be at least 256 bytes",
@@ -209,9 +204,14 @@ fn admission(config: &Config, found: &mut Found) {
         let refills = bucket.refill_per_second.is_finite() && bucket.refill_per_second > 0.0;
         found.must(refills, refill, "must be more than zero");
     }
-    let ordered = admission.shedding.low_water < admission.shedding.high_water;
+    let shedding = admission.shedding;
     found.must(
-        ordered,
+        shedding.high_water >= 1,
+        "admission.shedding.high_water",
+        "must be at least 1",
+    );
+    found.must(
+        shedding.low_water < shedding.high_water.max(1),
         "admission.shedding.low_water",
         "must be smaller than admission.shedding.high_water",
     );

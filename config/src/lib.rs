@@ -25,5 +25,6 @@ mod shared_settings;
 #[cfg(test)]
 mod shipped;
 pub mod units;
+mod unlisted;
 pub mod warm;
 pub mod workspaces;

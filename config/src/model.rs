@@ -127,8 +127,8 @@ pub struct Http {
     pub behind_access_control: bool,
     /// Number of worker threads. 0: one per CPU.
     pub workers: usize,
-    /// Maximum open connections across all workers. Further clients get 503. It is lowered if the
-    /// limit of open files requires that.
+    /// Maximum open connections across all workers. Further clients get 503. Nine tenths of them
+    /// can be WebSocket sessions. It is lowered if the limit of open files requires that.
     pub max_connections: usize,
     /// Maximum request body size, except for package uploads.
     pub max_body: Size,
@@ -230,8 +230,7 @@ impl Config {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct WebSocket {
-    /// Maximum concurrent sessions. A tenth of `http.max_connections` is reserved for other
-    /// requests. It is lowered if the limit of open files requires that.
+    /// Maximum concurrent sessions. 0: as many as `http.max_connections` allows.
     pub max_sessions: usize,
     /// Maximum size of a client frame. Subscriptions are small.
     pub max_frame: Size,
@@ -248,7 +247,7 @@ pub struct WebSocket {
 impl Default for WebSocket {
     fn default() -> Self {
         Self {
-            max_sessions: 8_000,
+            max_sessions: 0,
             max_frame: Size(16 << 10),
             inbound_burst: 128,
             inbound_per_second: 20,
@@ -429,11 +428,11 @@ impl Default for Shutdown {
     }
 }
 
-/// Fault injection for testing Gavel.
+/// Fault injection for testing Gavel. The other keys take effect only with `faults`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Debug {
-    /// Enables fault injection: clients can make actors panic, and the keys below take effect.
+    /// Enables [fault injection](../operate/monitoring.md#failure-handling) for operators.
     pub faults: bool,
     /// Kills a judgehost with SIGKILL when it starts a submission whose source contains this text.
     /// Empty: disabled.

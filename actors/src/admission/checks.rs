@@ -183,7 +183,7 @@ impl Checks {
             let wait = match waiting.is_longest() {
                 true => self
                     .load
-                    .time_to_shed(waiting.total.saturating_sub(marks.low_water) + 1),
+                    .time_to_shed(waiting.total.saturating_sub(marks.ends_below()) + 1),
                 false => self
                     .load
                     .drain()

@@ -60,10 +60,10 @@ mod tests {
         assert_eq!(
             (
                 partly.shedding.high_water,
-                partly.shedding.low_water,
+                partly.shedding.ends_below(),
                 partly.user_bucket.burst
             ),
-            (10, 500, 10)
+            (10, 5, 10)
         );
         assert!(serde_json::from_str::<AdmissionConfig>(r#"{"sheding":{}}"#).is_err());
     }

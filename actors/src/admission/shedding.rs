@@ -14,17 +14,28 @@ use serde::{Deserialize, Serialize};
 #[serde(default, deny_unknown_fields)]
 pub struct SheddingConfig {
     /// Load shedding starts when more submissions than this are waiting. It refuses low priority
-    /// first, then normal priority.
+    /// first, then normal priority, and ends below half of this number.
     pub high_water: usize,
-    /// Load shedding ends when fewer submissions than this are waiting.
+    /// Load shedding ends when fewer submissions than this are waiting. 0: half of `high_water`.
     pub low_water: usize,
+}
+
+impl SheddingConfig {
+    /// Returns the number of waiting submissions below which load shedding ends.
+    #[must_use]
+    pub fn ends_below(&self) -> usize {
+        match self.low_water {
+            0 => self.high_water.div_ceil(2),
+            given => given,
+        }
+    }
 }
 
 impl Default for SheddingConfig {
     fn default() -> Self {
         Self {
             high_water: 1000,
-            low_water: 500,
+            low_water: 0,
         }
     }
 }
@@ -61,7 +72,7 @@ impl LoadShedder {
     pub fn update(&mut self, config: &SheddingConfig, total: usize) -> bool {
         if total > config.high_water {
             self.active = true;
-        } else if total < config.low_water {
+        } else if total < config.ends_below() {
             self.active = false;
         }
         self.active

@@ -100,7 +100,7 @@ impl ConnectionLimits {
         };
         let unreserved = (api - api.div_ceil(RESERVED_ONE_IN)).max(1);
         let (sessions, sessions_cause) = match config.websocket.max_sessions {
-            configured if configured <= unreserved => (configured, LimitCause::MaxSessions),
+            configured @ 1.. if configured <= unreserved => (configured, LimitCause::MaxSessions),
             _ => (unreserved, api_cause),
         };
         Self {
@@ -170,6 +170,6 @@ mod tests {
         };
         check(1024, 10_000, (123, LimitCause::OpenFiles));
         check(1024, 50, (45, LimitCause::MaxConnections));
-        check(65_536, 10_000, (8000, LimitCause::MaxSessions));
+        check(65_536, 10_000, (9000, LimitCause::MaxConnections));
     }
 }

@@ -96,7 +96,7 @@ impl Service {
         let ran = ran.map_err(|refusal| refusal.to_one_line())?;
         let report = ran
             .and_then(|it| it.report)
-            .ok_or("it got no verdict within canary.timeout")?;
+            .ok_or_else(|| format!("it got no verdict within {}", config.timeout))?;
         if report
             .runs
             .iter()

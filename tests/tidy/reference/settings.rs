@@ -200,12 +200,16 @@ fn tables(keys: &[Key], defaults: &toml::Value) -> BTreeMap<String, String> {
 pub(super) fn sections() -> String {
     let read = |path: &str| std::fs::read_to_string(root().join(path)).expect(path);
     let structs = SOURCES.iter().flat_map(|path| structs(&read(path)));
-    let keys = keys(&structs.collect(), "Config", "");
+    let mut keys = keys(&structs.collect(), "Config", "");
     let defaults = toml::Value::try_from(Config::default()).expect("the defaults are TOML");
     let described: BTreeSet<String> = keys.iter().map(|(key, _)| key.clone()).collect();
     assert_eq!(described, known(&defaults, ""), "SOURCES lacks a struct");
     let silent = keys.iter().find(|(_, meaning)| meaning.is_empty());
     assert_eq!(silent, None, "a key needs a comment");
+
+    let listed = Config::default().listed().expect("the defaults are TOML");
+    let listed = known(&listed.into(), "");
+    keys.retain(|(key, _)| listed.contains(key));
 
     let mut tables = tables(&keys, &defaults);
     let page = SECTIONS.map(|name| tables.remove(name).expect(name));
