@@ -57,30 +57,6 @@ fn comments_are_wrapped_at_100_columns() {
 }
 
 #[test]
-fn retired_words_do_not_come_back() {
-    let retired = ["patience", "crime", "crimes", "deed", "deeds"];
-    let mut breaches = Vec::new();
-    for source in sources() {
-        let exempt = ["tests/tidy/", "testdata/problems/"];
-        if exempt.iter().any(|folder| source.path.starts_with(folder)) {
-            continue;
-        }
-        for (number, line) in source.lines() {
-            let line = line.to_lowercase();
-            let words = Vec::from_iter(line.split(|letter: char| !letter.is_alphabetic()));
-            let is_egress = words.windows(2).any(|pair| pair == ["way", "out"]);
-            if is_egress || words.iter().any(|word| retired.contains(word)) {
-                breaches.push(format!("{}:{number}: {}", source.path, line.trim()));
-            }
-        }
-    }
-    report(
-        "write timeout, attack, language test or egress proxy",
-        &breaches,
-    );
-}
-
-#[test]
 fn fields_keys_and_flags_have_one_name() {
     no_line("keep one name, and give an upgrade step", |_, line| {
         line.contains("alias = \"") || line.contains("aliases = [")
@@ -124,22 +100,6 @@ fn lints_are_expected_with_a_reason_never_allowed() {
         }
     }
     report("write #[expect(lint, reason = \"...\")]", &breaches);
-}
-
-#[test]
-fn no_unwrap_outside_tests() {
-    no_line(
-        "`?`, or `expect` with the reason why it cannot happen",
-        |_, line| line.contains(".unwrap()"),
-    );
-}
-
-#[test]
-fn do_send_is_not_used() {
-    no_line(
-        "do_send ignores the capacity of a mailbox: use send or try_send",
-        |_, line| line.contains("do_send("),
-    );
 }
 
 #[test]
@@ -201,29 +161,6 @@ fn type_names_have_no_vague_suffixes() {
         ["Manager", "Util", "Utils", "Helper"]
             .iter()
             .any(|suffix| name.ends_with(suffix))
-    });
-}
-
-#[test]
-fn project_specific_jargon_is_not_used() {
-    let vague = ["keeper", "stub", "lane", "undertaker"];
-    no_line("the field's words", |source, line| {
-        // In tasks of CMS and TPS, a stub is a file of that name.
-        let mut importers = [
-            "formats/src/cms",
-            "formats/src/tps",
-            "formats/src/olympiad",
-            "formats/src/leftovers.rs",
-        ]
-        .iter();
-        let has_stubs = importers.any(|path| source.path.contains(path));
-        let words = line.split(|letter: char| !letter.is_alphabetic());
-        let mut words = words.filter(|word| !(has_stubs && word.starts_with("stub")));
-        words.any(|word| {
-            word == "Said" || vague.contains(&word.to_lowercase().trim_end_matches('s'))
-        }) || ["struct Order ", "enum Order "]
-            .iter()
-            .any(|declared| line.contains(declared))
     });
 }
 

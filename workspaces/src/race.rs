@@ -43,17 +43,15 @@ pub fn first_place_profiles(all: &[Workspace], now: Timestamp) -> Vec<String> {
     }
     let doubt = leader.and_then(|it| it.withheld).unwrap_or_default() / WITHHELD_SHARE;
     let limit = best + NOISE.max(best / NOISE_SHARE) + doubt;
-    // An older host only knows how long judging may have delayed a contender.
+    // A stored race without withheld times keeps the result that it had.
     let is_close = |it: &Status, time: Duration| match it.withheld {
         Some(_) => time <= limit,
         None => time.saturating_sub(it.throttled_for) <= limit,
     };
     let may_catch_up = |it: &Status| {
         let now = it.ended_at.unwrap_or(now);
-        let millis = it
-            .started_at
-            .map_or(0, |at| (now.0 - at.0).max(0).unsigned_abs());
-        let so_far = Duration::from_millis(millis).saturating_sub(DELAY);
+        let elapsed = it.started_at.map_or(Duration::ZERO, |at| now.since(at));
+        let so_far = elapsed.saturating_sub(DELAY);
         let is_unknown = it.throttled && it.withheld.is_none();
         is_unfinished(it)
             && (is_unknown || is_close(it, time_for_ranking(it, it.bell.unwrap_or(so_far))))

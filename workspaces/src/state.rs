@@ -175,15 +175,16 @@ pub struct Status {
     pub changeable: bool,
     /// The latest follow-up prompt.
     pub change: Option<AppChange>,
-    /// When the follow-up prompts were accepted. Older hosts report none.
+    /// When the follow-up prompts were accepted.
     pub prompted_at: Vec<Timestamp>,
-    /// The result of a contender's tests. Older hosts report none.
+    /// The result of a contender's tests.
     pub check: Option<Check>,
     /// How long the check took that Gavel ran after the contender's claim.
     pub check_time: Duration,
     /// Whether it wants CPU time and gets almost none.
     pub starved: bool,
-    /// The time that the host withheld from a contender before its bell. Older hosts report none.
+    /// The time that the host withheld from a contender before its bell. Races that earlier
+    /// releases stored have none.
     pub withheld: Option<Duration>,
     /// Whether gateways refuse requests for the app's hidden files.
     pub hides_dotfiles: bool,

@@ -11,7 +11,8 @@ use super::{Code, IncomingMessage, ProblemDetails, amqp_value};
 
 /// Fields that only runs have.
 const INPUT_FIELDS: [&str; 3] = ["stdin", "stdinBase64", "inputs"];
-/// The spellings of the field that every submission has.
+/// The field that every submission has. With another spelling, the message is rejected as a
+/// submission. As a run, it would be judged without its problem.
 const PROBLEM_FIELDS: [&str; 3] = ["problem", "problemId", "problem_id"];
 
 /// What a message asks for.

@@ -326,10 +326,10 @@ fn contest_submission_is_timed_by_the_message_timestamp() {
 }
 
 #[test]
-fn field_aliases_are_accepted_and_empty_values_are_ignored() {
+fn empty_values_are_ignored() {
     let mut body = hello();
-    body["contestId"] = json!("a");
-    body["team_id"] = json!("b");
+    body["contest"] = json!("a");
+    body["team"] = json!("b");
     body["entryPoint"] = json!("");
     let request = submission(good(&message(&body)));
     assert_eq!(request.entry, Some(("a".into(), Some("b".into()))));

@@ -121,7 +121,7 @@ impl JsonFieldReader {
     /// # Errors
     /// [`Code::InvalidRequest`], and as [`Source::read`].
     pub fn read_submission(&mut self) -> Result<ParsedSubmissionBody, DraftError> {
-        self.resolve_spellings(spellings::OF_SUBMISSIONS)?;
+        self.refuse_listed_spellings(spellings::OF_SUBMISSIONS)?;
         let entry = self.entry()?;
         let samples_only = self.value("samplesOnly", "true or false")?;
         let samples_only = samples_only.unwrap_or(false);

@@ -54,10 +54,8 @@ impl WorkspaceDirectory {
     /// or `None` if deletion is on hold.
     pub(super) async fn expire_recordings(&self, keep: Duration) -> Option<Timestamp> {
         let store = self.records.store();
-        let keep = i64::try_from(keep.as_millis()).unwrap_or(i64::MAX);
-        let cutoff = |now: Timestamp| Timestamp(now.0.saturating_sub(keep));
-        let by_clock = cutoff(wall_now());
-        let before = store.expected_time().map_or(by_clock, cutoff);
+        let by_clock = wall_now() - keep;
+        let before = store.expected_time().map_or(by_clock, |now| now - keep);
         let at_risk = self.filter_map_workspaces(|workspace| {
             let ended_at = workspace.status.ended_at?;
             (before..by_clock).contains(&ended_at).then_some(())
@@ -68,7 +66,7 @@ impl WorkspaceDirectory {
         }
         let hosts = Vec::from_iter(self.hosts.lock().values().cloned());
         let orders = join_all(hosts.iter().map(|it| it.order(HostOrder::Expire(before))));
-        // The next sweep repeats the order. An older host refuses it and deletes by itself.
+        // The next sweep repeats the order.
         drop(tokio::time::timeout(ORDER_TIMEOUT, orders).await);
         Some(before)
     }

@@ -1,16 +1,14 @@
 //! Other spellings of fields.
 //!
-//! **Invariant**: no such field is ignored, because that would change what is judged. Messages in
-//! the broker's queues can have those that are listed here, so they are read there. All others are
-//! refused.
+//! **Invariant**: such a field is refused, because ignoring it would change what is judged.
 
 use serde_json::Value;
 
-use super::{Interface, JsonFieldReader};
+use super::JsonFieldReader;
 use crate::drafts::DraftError;
 use crate::spelling::is_other_spelling;
 
-/// Pairs of another spelling and the name of its field.
+/// Pairs of a spelling that [`is_other_spelling`] does not recognise, and the name of its field.
 type Spellings = &'static [(&'static str, &'static str)];
 
 pub(super) const OF_SUBMISSIONS: Spellings = &[
@@ -22,32 +20,22 @@ pub(super) const OF_SUBMISSIONS: Spellings = &[
     ("contest_id", "contest"),
     ("teamId", "team"),
     ("team_id", "team"),
-    ("entry_point", "entryPoint"),
-    ("samples_only", "samplesOnly"),
 ];
 
 pub(super) const OF_RUNS: Spellings = &[
     ("languageId", "language"),
     ("language_id", "language"),
-    ("entry_point", "entryPoint"),
     ("arguments", "args"),
 ];
 
 impl JsonFieldReader {
-    /// Handles each spelling that stands in for its field. Beside that field, it is merely unknown.
-    pub(super) fn resolve_spellings(&mut self, spellings: Spellings) -> Result<(), DraftError> {
-        for (other, field) in spellings {
-            if !self.has_value(other) || self.has_value(field) {
-                continue;
-            }
-            if self.interface == Interface::Http {
-                return Err(self.misspelt(other, field));
-            }
-            self.take(field);
-            let renamed = self.take(other).map(|value| ((*field).to_owned(), value));
-            self.unread.extend(renamed);
+    /// Fails if a listed spelling stands in for its field. Beside that field, it is merely unknown.
+    pub(super) fn refuse_listed_spellings(&self, spellings: Spellings) -> Result<(), DraftError> {
+        let mut listed = spellings.iter();
+        match listed.find(|(other, field)| self.has_value(other) && !self.has_value(field)) {
+            Some((other, field)) => Err(self.misspelt(other, field)),
+            None => Ok(()),
         }
-        Ok(())
     }
 
     /// Fails if an unread field stands in for one that was absent.
@@ -84,6 +72,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::drafts::body::Interface;
     use crate::run_spec::MaxLimits;
 
     /// Reads `body` with each of its fields in each other spelling.
@@ -96,20 +85,22 @@ mod tests {
             let mut fields = JsonFieldReader::of(body.clone(), interface)?;
             Ok::<_, DraftError>((read(&mut fields)?, fields.unread_fields()?))
         };
-        let expected = read(body, Interface::Http).unwrap();
-        for (other, field) in spellings.iter().filter(|it| body.get(it.1).is_some()) {
-            let mut body = body.clone();
-            body[other] = body[field].clone();
-            let (_, unknown) = read(&body, Interface::Http).unwrap();
-            assert_eq!(unknown, [format!("/{other}")]);
+        let general = [("entry_point", "entryPoint"), ("samples_only", "samplesOnly")];
+        let all = spellings.iter().chain(&general);
+        for (other, field) in all.filter(|(_, field)| body.get(field).is_some()) {
+            for interface in [Interface::Http, Interface::RabbitMq] {
+                let mut body = body.clone();
+                body[other] = body[field].clone();
+                let (_, unknown) = read(&body, interface).unwrap();
+                assert_eq!(unknown, [format!("/{other}")]);
 
-            body[field] = Value::Null;
-            assert_eq!(read(&body, Interface::RabbitMq).unwrap(), expected);
-            let refusal = read(&body, Interface::Http).unwrap_err();
-            assert_eq!(
-                refusal.message,
-                format!("the field /{other} is unknown; use {field}")
-            );
+                body[field] = Value::Null;
+                let refusal = read(&body, interface).unwrap_err();
+                assert_eq!(
+                    refusal.message,
+                    format!("the field /{other} is unknown; use {field}")
+                );
+            }
         }
     }
 
@@ -150,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn other_spellings_of_submissions_are_read_from_a_queue_and_refused_over_http() {
+    fn other_spellings_of_submissions_are_refused_with_the_right_name() {
         let in_contest = json!({"problem": "p", "language": "c", "entryPoint": "m", "source": "x",
             "contest": "final", "team": "otters"});
         let samples_only = json!({"problem": "p", "source": "x", "samplesOnly": true});
@@ -160,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn other_spellings_of_runs_are_read_from_a_queue_and_refused_over_http() {
+    fn other_spellings_of_runs_are_refused_with_the_right_name() {
         let body = json!({"language": "c", "entryPoint": "m", "source": "x", "args": ["1"]});
         let max = MaxLimits {
             time: std::time::Duration::from_secs(10),

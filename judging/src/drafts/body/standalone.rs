@@ -77,7 +77,7 @@ impl JsonFieldReader {
     /// Fails if a field is missing or malformed.
     pub fn read_run_request(&mut self, max: MaxLimits) -> Result<RunRequestBody, DraftError> {
         const TEXTS: &str = "a list of strings";
-        self.resolve_spellings(spellings::OF_RUNS)?;
+        self.refuse_listed_spellings(spellings::OF_RUNS)?;
         let source = self.bytes("source")?;
         let input = self.input()?;
         let listed = self.inputs()?;
