@@ -27,6 +27,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use lru::LruCache;
 use judging::ids::{ContentHash, ProblemId};
 use judging::packages::{
     self, AllowedDeviations, MeasuredLimits, PackageCache, PackageError, ProblemPackage, TimeLimit,
@@ -89,7 +90,7 @@ struct Shared {
     cache: PackageCache,
     limits: MeasuredLimitsCache,
     /// The full scores that follow from stored scoring schemes, by the hash of the scheme.
-    derived_scores: Mutex<HashMap<ContentHash, Option<f64>>>,
+    derived_scores: Mutex<LruCache<ContentHash, Option<f64>>>,
     testcases: OpenTestcaseCache,
     imposed: OnceLock<Duration>,
     /// How many times slower than the jury's this machine is: given limits are multiplied by it.
@@ -163,7 +164,7 @@ impl ProblemLibrary {
                 packages: RwLock::new(contents),
                 cache,
                 limits: MeasuredLimitsCache::open(&data_dir.join("time-limits.json")),
-                derived_scores: Mutex::default(),
+                derived_scores: Mutex::new(LruCache::sparse(scoring::MAX_DERIVED_SCORES)),
                 testcases: OpenTestcaseCache::default(),
                 imposed: OnceLock::new(),
                 factor: OnceLock::new(),

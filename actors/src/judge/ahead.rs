@@ -7,9 +7,6 @@ use super::environment::JudgeEnvironment;
 use super::jury;
 use crate::pool::{SlotLease, Urgency};
 
-/// A package that was forgotten costs one more look into the compile cache.
-const MAX_REMEMBERED: usize = 4096;
-
 /// Never returns. A judgement that needs the programs waits for them in the compile cache.
 pub(super) async fn make(env: &JudgeEnvironment, package: &ProblemPackage, lease: &SlotLease) -> ! {
     // Compiling in another pool releases the slot. It might not be reacquired while other
@@ -27,7 +24,7 @@ pub(super) async fn make(env: &JudgeEnvironment, package: &ProblemPackage, lease
 /// Compiles the programs that judging needs. Returns false if a job needed the slot first.
 pub async fn precompile(env: &JudgeEnvironment, package: &ProblemPackage) -> bool {
     if !is_due(env, package) {
-        remember(env, package);
+        env.precompiled_packages.insert(package.hash);
         return true;
     }
     let Ok(lease) = env
@@ -54,13 +51,6 @@ async fn compile_all(env: &JudgeEnvironment, package: &ProblemPackage, lease: &S
         // is rare and would enlarge every judgement's future.
         let _ = Box::pin(jury::program(env, package, "a program", source, lease)).await;
     }
-    remember(env, package);
+    env.precompiled_packages.insert(package.hash);
 }
 
-fn remember(env: &JudgeEnvironment, package: &ProblemPackage) {
-    let mut made = env.precompiled_packages.0.lock();
-    if made.len() >= MAX_REMEMBERED {
-        made.clear();
-    }
-    made.insert(package.hash);
-}

@@ -1,10 +1,12 @@
 //! The state that all judgements on a judgehost share.
 
+use std::num::NonZeroUsize;
 use std::collections::{HashMap, HashSet};
 use std::path::PathBuf;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use lru::LruCache;
 use judging::ids::ContentHash;
 use parking_lot::Mutex;
 use store::event_log::EventLog;
@@ -16,15 +18,28 @@ use crate::job_source::JobSource;
 use crate::pool::Pools;
 use crate::problems::ProblemLibrary;
 
+/// A package that was forgotten costs one more look into the compile cache.
+const MAX_PRECOMPILED: NonZeroUsize = NonZeroUsize::new(4096).expect("it is not zero");
+
 /// The packages whose programs have been precompiled since this process started.
-#[derive(Debug, Default)]
-pub struct PrecompiledPackages(pub(super) Mutex<HashSet<ContentHash>>);
+#[derive(Debug)]
+pub struct PrecompiledPackages(Mutex<LruCache<ContentHash, ()>>);
+
+impl Default for PrecompiledPackages {
+    fn default() -> Self {
+        Self(Mutex::new(LruCache::sparse(MAX_PRECOMPILED)))
+    }
+}
 
 impl PrecompiledPackages {
     /// Whether the package with this hash is one of them.
     #[must_use]
     pub fn contains(&self, package: ContentHash) -> bool {
-        self.0.lock().contains(&package)
+        self.0.lock().get(&package).is_some()
+    }
+
+    pub(super) fn insert(&self, package: ContentHash) {
+        self.0.lock().put(package, ());
     }
 }
 

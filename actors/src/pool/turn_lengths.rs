@@ -3,9 +3,10 @@
 //! A stopped run starts from the beginning, so a fixed turn would nearly double the work of a
 //! tenant whose runs all take a little longer, such as test suites on a JVM.
 
-use std::collections::HashMap;
+use std::num::NonZeroUsize;
 use std::time::Duration;
 
+use lru::LruCache;
 use judging::ids::{LanguageId, TenantId};
 use judging::submissions::Submission;
 
@@ -15,18 +16,24 @@ const MIN_TURN: Duration = Duration::from_millis(500);
 const MARGIN: u32 = 3;
 /// How many durations are kept for each tenant and language.
 const RECENT_RUNS: usize = 32;
-/// With this many pairs of a tenant and a language, all are forgotten.
-const MAX_HISTORIES: usize = 1024;
+/// The most pairs of a tenant and a language that are kept.
+const MAX_HISTORIES: NonZeroUsize = NonZeroUsize::new(1024).expect("it is not zero");
 
 /// The durations of recent runs, oldest first.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct TurnLengths(HashMap<(TenantId, LanguageId), [Duration; RECENT_RUNS]>);
+#[derive(Clone, Debug)]
+pub(crate) struct TurnLengths(LruCache<(TenantId, LanguageId), [Duration; RECENT_RUNS]>);
+
+impl Default for TurnLengths {
+    fn default() -> Self {
+        Self(LruCache::sparse(MAX_HISTORIES))
+    }
+}
 
 impl TurnLengths {
     /// Returns the length of a run's first turn. It grows only if three quarters of the tenant's
     /// recent runs in that language were slow.
     pub(crate) fn of(&self, run: &Submission) -> Duration {
-        let mut recent = self.0.get(&key(run)).copied().unwrap_or_default();
+        let mut recent = self.0.peek(&key(run)).copied().unwrap_or_default();
         let (_, lower_quartile, _) = recent.select_nth_unstable(RECENT_RUNS / 4);
         MIN_TURN.max(*lower_quartile * MARGIN)
     }
@@ -34,10 +41,7 @@ impl TurnLengths {
     /// Records how long a run took, or `None` if it exceeded its time limit. Such a run counts as a
     /// quick one, because runs that hang are the reason for short turns.
     pub(crate) fn record(&mut self, run: &Submission, took: Option<Duration>) {
-        if self.0.len() >= MAX_HISTORIES {
-            self.0.clear();
-        }
-        let recent = self.0.entry(key(run)).or_default();
+        let recent = self.0.get_or_insert_mut(key(run), Default::default);
         recent.rotate_left(1);
         recent[RECENT_RUNS - 1] = took.unwrap_or_default();
     }

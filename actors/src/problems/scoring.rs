@@ -4,6 +4,8 @@
 //! **Invariants**: these records are never changed or deleted. A package is read only until its
 //! record exists.
 
+use std::num::NonZeroUsize;
+
 use judging::grading::{ScoreScale, ScoringScheme};
 use judging::ids::{ContentHash, ProblemId, Timestamp};
 use judging::judgements::ScoringSchemeKey;
@@ -19,7 +21,7 @@ use super::{PackageUnavailable, ProblemLibrary, VersionState};
 /// Keeps a record near 4 kB.
 const PIECE_BYTES: usize = 4000;
 /// The number of derived full scores that are kept in memory.
-const MAX_DERIVED_SCORES: usize = 4096;
+pub(super) const MAX_DERIVED_SCORES: NonZeroUsize = NonZeroUsize::new(4096).expect("it is not zero");
 
 /// The rules by which a judgement is scored.
 #[derive(Clone, Copy, Debug, Default)]
@@ -347,11 +349,7 @@ impl ProblemLibrary {
             return *known;
         }
         let derived = self.stored_scheme(problem, scheme)?.derived_max_score();
-        let mut known = self.shared.derived_scores.lock();
-        if known.len() >= MAX_DERIVED_SCORES {
-            known.clear();
-        }
-        known.insert(scheme.0, derived);
+        self.shared.derived_scores.lock().put(scheme.0, derived);
         derived
     }
 

@@ -1,6 +1,7 @@
 //! The middleware around every request. It assigns the request id, catches panics, normalises error
 //! bodies, adds security headers and records metrics.
 
+use core::fmt::NumBuffer;
 use std::panic::AssertUnwindSafe;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{LazyLock, OnceLock};
@@ -157,7 +158,7 @@ fn fresh_id() -> HeaderValue {
     });
     static COUNTER: AtomicU64 = AtomicU64::new(1);
     let count = COUNTER.fetch_add(1, Ordering::Relaxed);
-    let id = [&PROCESS, itoa::Buffer::new().format(count)].concat();
+    let id = [&PROCESS, count.format_into(&mut NumBuffer::new())].concat();
     HeaderValue::try_from(id).unwrap_or(HeaderValue::from_static("unnamed"))
 }
 

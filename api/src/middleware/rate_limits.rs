@@ -1,6 +1,7 @@
 //! The `RateLimit` and `RateLimit-Policy` headers (draft-ietf-httpapi-ratelimit-headers), on both
 //! successful and failed responses.
 
+use core::fmt::NumBuffer;
 use std::time::Duration;
 
 use actix_web::dev::ServiceResponse;
@@ -50,10 +51,10 @@ fn say(headers: &mut HeaderMap, all: &[LimitStatus]) {
 
 /// Formats a limit with two parameters: `"rate";r=9;t=1`.
 fn item(name: &str, count: (&str, u32), time: (&str, u64)) -> String {
-    let mut first = itoa::Buffer::new();
-    let mut second = itoa::Buffer::new();
-    let many = first.format(count.1);
-    let seconds = second.format(time.1);
+    let mut first = NumBuffer::new();
+    let mut second = NumBuffer::new();
+    let many = count.1.format_into(&mut first);
+    let seconds = time.1.format_into(&mut second);
     ["\"", name, "\"", count.0, many, time.0, seconds].concat()
 }
 

@@ -7,8 +7,8 @@
 //! acquired. A lock that is not visible from this process, because a service or container has
 //! private directories, is assumed to be held until the host reboots.
 
+use std::fs::File;
 use std::collections::{HashMap, HashSet};
-use std::os::fd::OwnedFd;
 use std::path::{Path, PathBuf};
 
 use bollard::Docker;
@@ -17,7 +17,7 @@ use bollard::query_parameters::{
     ListContainersOptionsBuilder, ListVolumesOptionsBuilder, RemoveContainerOptionsBuilder,
     RemoveVolumeOptions,
 };
-use rustix::fs::{FlockOperation, Mode, OFlags};
+use rustix::fs::{Mode, OFlags};
 
 use super::engine::{failed, is_absent};
 use crate::homes::{self, boot_id, home};
@@ -41,7 +41,7 @@ pub(crate) struct Instance {
     home: Home,
     lock: PathBuf,
     /// Kept open only to hold the lock.
-    _held: OwnedFd,
+    _held: File,
 }
 
 /// Identifies a lock directory. It distinguishes instances that share a Docker daemon but cannot
@@ -91,13 +91,13 @@ impl Home {
     }
 }
 
-fn open(path: &Path, flags: OFlags) -> std::io::Result<OwnedFd> {
+fn open(path: &Path, flags: OFlags) -> std::io::Result<File> {
     let flags = flags | OFlags::RDWR | OFlags::CLOEXEC | OFlags::NOFOLLOW;
-    Ok(rustix::fs::open(path, flags, Mode::RUSR | Mode::WUSR)?)
+    Ok(rustix::fs::open(path, flags, Mode::RUSR | Mode::WUSR)?.into())
 }
 
-fn take(lock: &OwnedFd) -> bool {
-    rustix::fs::flock(lock, FlockOperation::NonBlockingLockExclusive).is_ok()
+fn take(lock: &File) -> bool {
+    lock.try_lock().is_ok()
 }
 
 impl Instance {

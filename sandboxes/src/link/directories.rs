@@ -4,16 +4,16 @@
 //! therefore rewritten in arguments, environment variables and the executable's path; see
 //! [`relocated`].
 
+use std::fs::File;
 use std::collections::HashMap;
 use std::fs::Permissions;
-use std::os::fd::OwnedFd;
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, LazyLock};
 
 use regex_lite::Regex;
 use runner::protocol::{Isolation, SlotSetup};
-use rustix::fs::{FlockOperation, Mode, OFlags};
+use rustix::fs::{Mode, OFlags};
 use tokio::sync::Mutex;
 
 use crate::link::faults::step;
@@ -45,7 +45,7 @@ pub(crate) struct Directories {
     plan: Plan,
     base: PathBuf,
     /// The lock that marks the directory as in use.
-    _held: OwnedFd,
+    _held: File,
     first_uid: Option<u32>,
     shims: Mutex<HashMap<u32, Arc<Shim>>>,
 }
@@ -153,10 +153,10 @@ impl Drop for Directories {
 }
 
 /// Opens a directory and locks it; fails when another process has the lock.
-fn lock(directory: &Path) -> std::io::Result<OwnedFd> {
+fn lock(directory: &Path) -> std::io::Result<File> {
     let flags = OFlags::RDONLY | OFlags::DIRECTORY | OFlags::NOFOLLOW | OFlags::CLOEXEC;
-    let held = rustix::fs::open(directory, flags, Mode::empty())?;
-    rustix::fs::flock(&held, FlockOperation::NonBlockingLockExclusive)?;
+    let held = File::from(rustix::fs::open(directory, flags, Mode::empty())?);
+    held.try_lock()?;
     Ok(held)
 }
 

@@ -8,7 +8,7 @@ use std::path::Path;
 
 use rustix::fs::{MemfdFlags, SealFlags};
 use serde::Deserialize;
-use sha2::{Digest, Sha256};
+use ring::digest::{Context, SHA256};
 
 use crate::link::embedded;
 use crate::link::faults::step;
@@ -170,7 +170,7 @@ fn check(
 }
 
 fn sha256(mut file: &File) -> std::io::Result<String> {
-    let mut hasher = Sha256::new();
+    let mut hasher = Context::new(&SHA256);
     let mut buffer = vec![0_u8; 1 << 20];
     loop {
         match file.read(&mut buffer)? {
@@ -178,8 +178,8 @@ fn sha256(mut file: &File) -> std::io::Result<String> {
             count => hasher.update(&buffer[..count]),
         }
     }
-    let digest = hasher.finalize();
-    Ok(digest.iter().map(|byte| format!("{byte:02x}")).collect())
+    let digest = hasher.finish();
+    Ok(digest.as_ref().iter().map(|byte| format!("{byte:02x}")).collect())
 }
 
 fn read_all(file: File) -> std::io::Result<Vec<u8>> {

@@ -7,13 +7,12 @@
 pub(super) mod workspaces;
 
 use std::fs::File;
-use std::os::fd::OwnedFd;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
 use runner::protocol::CgroupDirs;
-use rustix::fs::{FlockOperation, Mode, OFlags};
+use rustix::fs::{Mode, OFlags};
 use rustix::process::{Pid, Signal};
 
 use crate::link::holder::Exhausted;
@@ -38,19 +37,19 @@ pub(crate) struct InstanceGroups {
     parent: &'static str,
     name: String,
     /// Kept open only to hold the lock.
-    _lock: OwnedFd,
+    _lock: File,
 }
 
 fn step(step: &'static str) -> impl FnOnce(std::io::Error) -> BackendError {
     move |source| BackendError::Step { step, source }
 }
 
-fn open_directory(path: &Path) -> std::io::Result<OwnedFd> {
+fn open_directory(path: &Path) -> std::io::Result<File> {
     Ok(rustix::fs::open(
         path,
         OFlags::RDONLY | OFlags::DIRECTORY | OFlags::CLOEXEC,
         Mode::empty(),
-    )?)
+    )?.into())
 }
 
 fn make(path: &Path) -> std::io::Result<()> {
@@ -77,7 +76,7 @@ fn unique_name() -> String {
 }
 
 /// Whether `path` still refers to the open `directory`.
-fn is_at(directory: &OwnedFd, path: &Path) -> bool {
+fn is_at(directory: &File, path: &Path) -> bool {
     let held = rustix::fs::fstat(directory);
     let found = rustix::fs::stat(path);
     matches!((held, found), (Ok(held), Ok(found)) if (held.st_dev, held.st_ino) == (found.st_dev, found.st_ino))
@@ -121,8 +120,8 @@ impl InstanceGroups {
         // not yet locked.
         make(&parents[0]).map_err(step("create the parent control group"))?;
         let parent = open_directory(&parents[0]).map_err(step("open the parent control group"))?;
-        rustix::fs::flock(&parent, FlockOperation::LockExclusive)
-            .map_err(|error| step("lock the parent control group")(error.into()))?;
+        parent.lock()
+            .map_err(step("lock the parent control group"))?;
         if !is_at(&parent, &parents[0]) {
             // The parent was removed while waiting for the lock. Once it is locked, no other
             // instance can remove it.
@@ -146,7 +145,7 @@ impl InstanceGroups {
         }
         let lock = open_directory(&parents[0].join(&name))
             .map_err(step("open the instance's control group"))?;
-        rustix::fs::flock(&lock, FlockOperation::NonBlockingLockExclusive)
+        lock.try_lock()
             .map_err(|error| step("lock the instance's control group")(error.into()))?;
         Ok(Self {
             hierarchy,
@@ -333,7 +332,7 @@ impl Drop for InstanceGroups {
         let Ok(parent) = open_directory(&parents[0]) else {
             return;
         };
-        let locked = rustix::fs::flock(&parent, FlockOperation::LockExclusive).is_ok();
+        let locked = parent.lock().is_ok();
         let others = std::fs::read_dir(&parents[0])
             .is_ok_and(|entries| entries.flatten().any(|entry| entry.path().is_dir()));
         if locked && !others && is_at(&parent, &parents[0]) {
@@ -401,7 +400,7 @@ fn sweep(top: &str, points: &[PathBuf], elsewhere: &[PathBuf]) {
         let Ok(directory) = open_directory(&entry.path()) else {
             continue;
         };
-        if rustix::fs::flock(&directory, FlockOperation::NonBlockingLockExclusive).is_err() {
+        if directory.try_lock().is_err() {
             continue;
         }
         tracing::info!(group = %entry.path().display(), "removing the control groups of a dead instance");

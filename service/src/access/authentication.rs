@@ -1,5 +1,6 @@
 //! Authenticates the credentials of a request and detects when they stop being valid.
 
+use core::fmt::NumBuffer;
 use std::net::IpAddr;
 use std::time::Duration;
 
@@ -200,8 +201,7 @@ impl Access {
             {
                 return;
             }
-            let left = caller.expires_at.map_or(i64::MAX, |at| at.0 - self.now().0);
-            let left = Duration::from_millis(u64::try_from(left).unwrap_or(0));
+            let left = caller.expires_at.map_or(Duration::MAX, |at| at.since(self.now()));
             let _ = tokio::time::timeout(left, changes.changed()).await;
             tokio::time::sleep(RECHECK_INTERVAL).await;
         }
@@ -394,7 +394,7 @@ fn name_of(address: IpAddr) -> String {
     };
     let mut name = String::with_capacity(16);
     for octet in address.octets() {
-        name.extend([itoa::Buffer::new().format(octet), "."]);
+        name.extend([octet.format_into(&mut NumBuffer::new()), "."]);
     }
     name.pop();
     name

@@ -3,12 +3,14 @@
 //! **Invariants**: an unknown name costs the same hashing time and rate limit tokens as a wrong
 //! password. Memory use is bounded regardless of how many names and addresses are tried.
 
+use std::num::NonZeroUsize;
 use std::collections::HashMap;
 use std::hash::{BuildHasher, RandomState};
 use std::net::IpAddr;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
+use lru::LruCache;
 use actors::admission::{BucketLimits, LimitUsage, TokenBucket, UsageOutbox, client_network};
 use argon2::{Argon2, Params, PasswordHasher, PasswordVerifier};
 use parking_lot::Mutex;
@@ -35,7 +37,7 @@ const NAME: BucketLimits = BucketLimits {
 /// How long a correct password is cached. Contest tools send it with every request.
 const REMEMBERED: Duration = Duration::from_secs(60);
 /// The maximum number of name and address pairs remembered after a successful login.
-const MAX_KNOWN: usize = 50_000;
+const MAX_KNOWN: NonZeroUsize = NonZeroUsize::new(50_000).expect("it is not zero");
 
 /// The parameters in the hash of a generated password: the least memory, passes and threads.
 const LOWEST_COST: &str = "$m=8,t=1,p=1$";
@@ -57,14 +59,19 @@ pub(super) struct Logins {
 }
 
 /// Tracks login attempts. The time is always passed as an argument.
-#[derive(Default)]
 struct Tries {
     /// A randomly seeded hasher, so that attackers cannot predict which names or addresses share a
     /// bucket.
     places: RandomState,
     buckets: HashMap<(usize, u16), TokenBucket>,
     /// The hash and time of the last correct password for each name and address.
-    known: HashMap<u64, (Hash, Duration)>,
+    known: LruCache<u64, (Hash, Duration)>,
+}
+
+impl Default for Tries {
+    fn default() -> Self {
+        Self { places: RandomState::new(), buckets: HashMap::new(), known: LruCache::sparse(MAX_KNOWN) }
+    }
 }
 
 /// The [`digest`] of a login name, and the network that the attempt comes from.
@@ -80,7 +87,7 @@ impl Tries {
             (self.places.hash_one(who.1), ADDRESS),
             (self.places.hash_one(who.0), NAME),
         ];
-        let counted = if self.known.contains_key(&pair) {
+        let counted = if self.known.contains(&pair) {
             1
         } else {
             all.len()
@@ -98,7 +105,7 @@ impl Tries {
         if let Some(wait) = self.buckets(who).filter_map(wait).max() {
             return Err(Refusal::TooManyLogins(wait));
         }
-        let known = self.known.get(&self.places.hash_one(who));
+        let known = self.known.peek(&self.places.hash_one(who));
         Ok(known.is_some_and(|(right, at)| *right == tried && now < *at + REMEMBERED))
     }
 
@@ -109,16 +116,13 @@ impl Tries {
             }
             return;
         };
-        if self.known.len() >= MAX_KNOWN {
-            self.known.clear();
-        }
-        self.known.insert(self.places.hash_one(who), (right, now));
+        self.known.put(self.places.hash_one(who), (right, now));
     }
 
     /// Clears the cached password when a different one is tried. That attempt may wait a long time
     /// for its hash, and further guesses would be free until it is counted.
     fn doubt(&mut self, who: Who<'_>) {
-        if let Some((right, _)) = self.known.get_mut(&self.places.hash_one(who)) {
+        if let Some((right, _)) = self.known.peek_mut(&self.places.hash_one(who)) {
             *right = Hash::of("");
         }
     }
@@ -170,7 +174,7 @@ impl Logins {
     /// Remembers a login at another gateway. This caches no password.
     pub(super) fn count_success(&self, who: Who<'_>) {
         let mut tries = self.tries.lock();
-        if !tries.known.contains_key(&tries.places.hash_one(who)) {
+        if !tries.known.contains(&tries.places.hash_one(who)) {
             tries.note(who, Some(Hash::of("")), self.began.elapsed());
         }
     }

@@ -1,27 +1,29 @@
 //! Keeps the order of lists whose records are stored in another one. A list is read whole at its
 //! first use, and then follows the store's journal.
 
-use std::collections::{BTreeSet, HashMap};
+use std::num::NonZeroUsize;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use lru::LruCache;
 use judging::records::TypedKeyPrefix;
 use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
 
 use super::{RecordError, Records, value};
 
-/// The most lists that are kept. Those that are furthest behind are dropped first.
-const MAX_LISTS: usize = 64;
+/// The most lists that are kept.
+const MAX_LISTS: NonZeroUsize = NonZeroUsize::new(64).expect("it is not zero");
 
 /// Sort keys in ascending order, each with the key of its record.
 type Sorted<K> = Arc<Vec<(K, String)>>;
 
 /// The order of API keys or of deliveries by a sort key `K`. Other kinds lack the journal for this.
-pub struct SortedKeys<K>(Mutex<HashMap<String, (u64, Sorted<K>)>>);
+pub struct SortedKeys<K>(Mutex<LruCache<String, (u64, Sorted<K>)>>);
 
 impl<K> Default for SortedKeys<K> {
     fn default() -> Self {
-        Self(Mutex::default())
+        Self(Mutex::new(LruCache::sparse(MAX_LISTS)))
     }
 }
 
@@ -60,12 +62,7 @@ impl<K: Clone + Ord> SortedKeys<K> {
             list.sort();
             Arc::new(list)
         };
-        let mut lists = self.0.lock();
-        lists.insert(prefix.text.clone(), (count, Arc::clone(&sorted)));
-        if lists.len() > MAX_LISTS {
-            let lowest = lists.values().map(|list| list.0).min();
-            lists.retain(|_, list| Some(list.0) != lowest);
-        }
+        self.0.lock().put(prefix.text.clone(), (count, Arc::clone(&sorted)));
         Ok(sorted)
     }
 }

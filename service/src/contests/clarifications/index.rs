@@ -1,10 +1,11 @@
 //! Finds the clarifications of one team, the public ones and the unanswered ones without reading
 //! the others. A contest's index is built at its first use, and then follows the store's journal.
 
+use std::num::NonZeroUsize;
 use std::cmp::Reverse;
-use std::collections::HashMap;
 use std::sync::Arc;
 
+use lru::LruCache;
 use contests::SharedMap;
 use contests::records::split_key;
 use judging::ids::{ContestId, TeamId};
@@ -14,14 +15,19 @@ use parking_lot::Mutex;
 use super::Clarification;
 use crate::{Refusal, Service};
 
-/// The most contests whose index is kept. Those that are furthest behind are dropped first.
-const MAX_CONTESTS: usize = 256;
+/// The most contests whose index is kept.
+const MAX_CONTESTS: NonZeroUsize = NonZeroUsize::new(256).expect("it is not zero");
 
 /// Ids, newest first.
 pub(super) type Ids = SharedMap<Reverse<String>, ()>;
 
-#[derive(Default)]
-pub(in crate::contests) struct Indexes(Mutex<HashMap<ContestId, Index>>);
+pub(in crate::contests) struct Indexes(Mutex<LruCache<ContestId, Index>>);
+
+impl Default for Indexes {
+    fn default() -> Self {
+        Self(Mutex::new(LruCache::sparse(MAX_CONTESTS)))
+    }
+}
 
 #[derive(Clone, Default)]
 pub(super) struct Index {
@@ -114,12 +120,7 @@ impl Service {
             }
         }
         index.count = count;
-        let mut all = all.lock();
-        all.insert(contest.clone(), index.clone());
-        if all.len() > MAX_CONTESTS {
-            let lowest = all.values().map(|it| it.count).min();
-            all.retain(|_, it| Some(it.count) != lowest);
-        }
+        all.lock().put(contest.clone(), index.clone());
         Ok(index)
     }
 }
