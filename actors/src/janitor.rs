@@ -17,9 +17,9 @@ mod tests;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::Notify;
 use store::event_log::LogError;
 use store::retention::policy::RetentionConfig;
+use tokio::sync::Notify;
 
 use supervision::jobs::{Job, Next, PassError, Schedule};
 

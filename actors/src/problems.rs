@@ -27,11 +27,11 @@ use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use lru::LruCache;
 use judging::ids::{ContentHash, ProblemId};
 use judging::packages::{
     self, AllowedDeviations, MeasuredLimits, PackageCache, PackageError, ProblemPackage, TimeLimit,
 };
+use lru::LruCache;
 use parking_lot::{Mutex, RwLock, RwLockReadGuard};
 use sandboxes::sandbox::format_error_chain;
 use store::records::Records;

@@ -151,8 +151,7 @@ impl Scheduler {
         let pool = lease.pool().clone();
         let now = self.env.clock.now();
         if job.attempt == 1 {
-            let waited = now.0.saturating_sub(job.submission.received_at.0);
-            let waited = Duration::from_millis(u64::try_from(waited).unwrap_or(0));
+            let waited = now.since(job.submission.received_at);
             metrics::histogram!("gavel_wait_seconds", "pool" => pool.kind().name())
                 .record(waited.as_secs_f64());
             pool.load(|load| load.started(waited));
@@ -354,8 +353,7 @@ impl Handler<ChildDown> for Scheduler {
             return;
         };
         if let Some(pool) = self.env.pools.get(running.pool) {
-            let took = self.env.clock.now().0.saturating_sub(running.since.0);
-            let took = Duration::from_millis(u64::try_from(took).unwrap_or(0));
+            let took = self.env.clock.now().since(running.since);
             pool.load(|load| load.ended(took));
         }
         match (running.ended.try_recv(), message.reason) {

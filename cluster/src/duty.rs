@@ -10,10 +10,10 @@ use futures_util::future::LocalBoxFuture;
 use parking_lot::Mutex;
 use store::event_log::EventLog;
 
-use supervision::jobs::{Job, Next, PassError, Schedule};
 use crate::gateway::{LeaderState, Members};
 use crate::rules::Millis;
 use crate::stream_log::StreamLog;
+use supervision::jobs::{Job, Next, PassError, Schedule};
 
 /// The interval at which the duty should be checked.
 pub(crate) const CHECK_INTERVAL: Duration = Duration::from_millis(100);

@@ -12,7 +12,7 @@ use std::time::Duration;
 use judging::ids::{SubmissionId, TeamId, Timestamp};
 use serde::{Deserialize, Serialize};
 
-use crate::schedule::{millis, plus};
+use crate::schedule::millis;
 use crate::{Contest, Pause, Phase, Schedule, Team};
 
 /// The time in which the submissions of one team count.
@@ -93,7 +93,7 @@ impl Schedule {
             return TeamClock {
                 span: team
                     .started_at
-                    .map(|start| (start, plus(start, millis(length)))),
+                    .map(|start| (start, start.plus_millis(millis(length)))),
                 pauses: &[],
                 paused_at: None,
             };
@@ -118,10 +118,10 @@ impl Schedule {
     pub(crate) fn after(&self, from: Timestamp, length: Duration) -> Timestamp {
         self.pauses
             .iter()
-            .fold(plus(from, millis(length)), |at, pause| {
+            .fold(from.plus_millis(millis(length)), |at, pause| {
                 let begin = pause.from.max(from);
                 match begin < at {
-                    true => plus(at, (pause.until.0 - begin.0).max(0)),
+                    true => at.plus_millis(pause.until.millis_since(begin).max(0)),
                     false => at,
                 }
             })
@@ -169,11 +169,11 @@ impl Contest {
     /// the whole contest is postponed, and otherwise those that would fall outside of it. A clock
     /// that has started is not moved.
     pub fn move_assigned_starts(&mut self, old: &Self, now: Timestamp) {
-        let by = self.schedule.start.0 - old.schedule.start.0;
+        let by = self.schedule.start.millis_since(old.schedule.start);
         if by == 0 || old.schedule.window.is_none() {
             return;
         }
-        let is_postponed = by > 0 && self.schedule.end.0 - old.schedule.end.0 >= by;
+        let is_postponed = by > 0 && self.schedule.end.millis_since(old.schedule.end) >= by;
         for had in old.teams.iter().filter(|it| !it.is_virtual) {
             let clock = old.schedule.clock_of(had);
             let team = self
@@ -185,7 +185,7 @@ impl Contest {
                 && (is_postponed || self.schedule.clock_of(team).span.is_none())
             {
                 let moved = Team {
-                    started_at: Some(plus(start, by)),
+                    started_at: Some(start.plus_millis(by)),
                     ..Team::clone(team)
                 };
                 self.teams.put(moved);
@@ -203,5 +203,5 @@ impl Contest {
 pub(crate) fn between(pauses: &[Pause], from: Timestamp, until: Timestamp) -> Duration {
     let overlap = |it: &Pause| (it.until.min(until).0 - it.from.max(from).0).max(0);
     let paused: i64 = pauses.iter().map(overlap).sum();
-    Duration::from_millis(u64::try_from(until.0 - from.0 - paused).unwrap_or(0))
+    Duration::from_millis(u64::try_from(until.millis_since(from) - paused).unwrap_or(0))
 }

@@ -198,7 +198,7 @@ impl<'a> Reader<'a> {
         let start = self.start(now);
         let has_end = self.value("end_time").is_some();
         let length = self.length("duration", !has_end);
-        let by_length = length.map(|length| Timestamp(start.0 + millis(length)));
+        let by_length = length.map(|length| start + length);
         let end = self.time("end_time");
         let mut schedule = Schedule {
             start,
@@ -266,8 +266,8 @@ impl<'a> Reader<'a> {
         let relative = match text.trim().strip_prefix("now") {
             Some("") => Some(now),
             Some(offset) => match offset.split_at_checked(1) {
-                Some(("+", offset)) => shift(offset).map(|ms| Timestamp(now.0 + ms)),
-                Some(("-", offset)) => shift(offset).map(|ms| Timestamp(now.0 - ms)),
+                Some(("+", offset)) => shift(offset).map(|ms| now.plus_millis(ms)),
+                Some(("-", offset)) => shift(offset).map(|ms| now.plus_millis(-ms)),
                 _ => None,
             },
             None => None,

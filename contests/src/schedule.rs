@@ -259,7 +259,7 @@ impl Schedule {
         if let Some(start) = times.start.filter(|start| *start != old.start) {
             // A held countdown stays held.
             let is_held = old.paused_at.is_some() && old.phase(now) == Phase::Before;
-            self.paused_at = is_held.then(|| now.min(plus(start, -1)));
+            self.paused_at = is_held.then(|| now.min(start.plus_millis(-1)));
             (self.start, self.pauses) = (start, Vec::new());
         }
         if let Some(mut pauses) = times.pauses {
@@ -286,7 +286,9 @@ impl Schedule {
             (Some(thaw), _) => thaw,
             // A contest that goes on after its thaw is frozen again, until the next thaw.
             (None, Some(thaw)) if thaw < self.end && thaw <= now => None,
-            (None, Some(thaw)) if thaw < self.end => Some(plus(thaw, self.end.0 - old.end.0)),
+            (None, Some(thaw)) if thaw < self.end => {
+                Some(thaw.plus_millis(self.end.millis_since(old.end)))
+            }
             (None, thaw) => thaw,
         };
         self.check(now)
@@ -331,7 +333,7 @@ impl Schedule {
             ScheduleAction::End => {
                 self.resume(now);
                 self.freeze = self.freeze.filter(|freeze| *freeze <= now);
-                self.end = now.max(plus(self.start, 1));
+                self.end = now.max(self.start.plus_millis(1));
             }
             ScheduleAction::Thaw => self.thaw = Some(now),
             ScheduleAction::Finalise => self.finalised = Some(now),
@@ -343,7 +345,7 @@ impl Schedule {
 
     /// Moves all times of a contest that has not started, and releases its countdown.
     pub fn start_at(&mut self, start: Timestamp) {
-        self.shift(Timestamp(i64::MIN), start.0 - self.start.0);
+        self.shift(Timestamp(i64::MIN), start.millis_since(self.start));
         self.paused_at = None;
     }
 
@@ -373,7 +375,7 @@ impl Schedule {
     }
 
     pub(crate) fn freeze_length(&self) -> Option<Duration> {
-        let length = u64::try_from(self.end.0 - self.freeze?.0).ok()?;
+        let length = u64::try_from(self.end.millis_since(self.freeze?)).ok()?;
         Some(Duration::from_millis(length))
     }
 
@@ -383,12 +385,12 @@ impl Schedule {
             // Zero means none, as in the Contest API.
             Freeze::Never | Freeze::BeforeEnd(Duration::ZERO) => None,
             Freeze::At(at) => Some(at),
-            Freeze::BeforeEnd(length) => Some(plus(self.end, -millis(length))),
+            Freeze::BeforeEnd(length) => Some(self.end.plus_millis(-millis(length))),
         };
     }
 
     fn before_end(&self, length: Duration) -> Timestamp {
-        plus(self.end, -millis(length)).max(self.start)
+        self.end.plus_millis(-millis(length)).max(self.start)
     }
 
     /// Returns the time that the contest's clock shows at `at`.
@@ -403,7 +405,7 @@ impl Schedule {
         if self.start <= from {
             self.pauses.push(Pause { from, until: now });
         }
-        self.shift(from, now.0 - from.0);
+        self.shift(from, now.millis_since(from));
     }
 
     /// Moves every time that is later than `after`.
@@ -411,7 +413,7 @@ impl Schedule {
         let optional = self.freeze.iter_mut().chain(&mut self.thaw);
         for time in optional.chain([&mut self.start, &mut self.end]) {
             if *time > after {
-                *time = plus(*time, by_ms);
+                *time = time.plus_millis(by_ms);
             }
         }
     }
@@ -449,10 +451,6 @@ impl Schedule {
 
 fn conflict(reason: &str) -> EditError {
     EditError::Conflict(reason.to_owned())
-}
-
-pub(crate) fn plus(time: Timestamp, ms: i64) -> Timestamp {
-    Timestamp(time.0.saturating_add(ms))
 }
 
 pub(crate) fn millis(length: Duration) -> i64 {

@@ -170,7 +170,7 @@ impl Amendment {
     /// Returns the time for an amendment that is made `now` and follows `known`.
     #[must_use]
     pub fn next_timestamp(known: &[Self], now: Timestamp) -> Timestamp {
-        let later = known.iter().map(|it| Timestamp(it.at.0.saturating_add(1)));
+        let later = known.iter().map(|it| it.at.plus_millis(1));
         later.fold(now, Timestamp::max)
     }
 

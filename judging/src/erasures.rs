@@ -131,7 +131,7 @@ impl Erasure {
 }
 
 fn after(time: Timestamp) -> Timestamp {
-    Timestamp(time.0.saturating_add(1))
+    time.plus_millis(1)
 }
 
 #[cfg(test)]

@@ -1,6 +1,8 @@
 //! Identifiers as newtypes, so that ids of different kinds cannot be confused.
 
 use std::fmt;
+use std::ops::{Add, Sub};
+use std::time::Duration;
 
 use bincode::{Decode, Encode};
 use serde::{Deserialize, Serialize};
@@ -182,7 +184,7 @@ impl<'de> Deserialize<'de> for ContentHash {
 #[error("a content hash must be 64 hexadecimal digits")]
 pub struct InvalidHash;
 
-/// A point in time, in milliseconds since the Unix epoch (UTC).
+/// A point in time, in milliseconds since the Unix epoch (UTC). Its arithmetic saturates.
 #[derive(
     Clone,
     Copy,
@@ -200,9 +202,69 @@ pub struct InvalidHash;
 #[serde(transparent)]
 pub struct Timestamp(pub i64);
 
+impl Timestamp {
+    /// Returns the time that has passed since `earlier`, or zero if that is later.
+    #[must_use]
+    pub fn since(self, earlier: Self) -> Duration {
+        self.max(earlier).abs_diff(earlier)
+    }
+
+    /// Returns the time between the two, in either order.
+    #[must_use]
+    pub fn abs_diff(self, other: Self) -> Duration {
+        Duration::from_millis(self.0.abs_diff(other.0))
+    }
+
+    /// Returns the milliseconds since `other`, which are negative if that is later.
+    #[must_use]
+    pub fn millis_since(self, other: Self) -> i64 {
+        self.0.saturating_sub(other.0)
+    }
+
+    /// Returns a later time, or an earlier one for a negative number.
+    #[must_use]
+    pub fn plus_millis(self, millis: i64) -> Self {
+        Self(self.0.saturating_add(millis))
+    }
+}
+
+impl Add<Duration> for Timestamp {
+    type Output = Self;
+
+    fn add(self, span: Duration) -> Self {
+        self.plus_millis(whole_millis(span))
+    }
+}
+
+impl Sub<Duration> for Timestamp {
+    type Output = Self;
+
+    fn sub(self, span: Duration) -> Self {
+        self.plus_millis(-whole_millis(span))
+    }
+}
+
+fn whole_millis(span: Duration) -> i64 {
+    span.as_millis().try_into().unwrap_or(i64::MAX)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn timestamp_arithmetic_saturates() {
+        let second = Duration::from_secs(1);
+        let at = Timestamp(5000);
+        assert_eq!([at + second, at - second], [6000, 4000].map(Timestamp));
+        assert_eq!((at + second).since(at), second);
+        assert_eq!(at.since(at + second), Duration::ZERO);
+        assert_eq!(at.millis_since(at + second), -1000);
+        assert_eq!(at + Duration::MAX, Timestamp(i64::MAX));
+        assert_eq!(Timestamp(-5) - Duration::MAX, Timestamp(i64::MIN));
+        let all = Timestamp(i64::MAX).since(Timestamp(i64::MIN));
+        assert_eq!(all, Duration::from_millis(u64::MAX));
+    }
 
     #[test]
     fn hash_round_trips_through_its_text_form() {

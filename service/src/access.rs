@@ -227,9 +227,3 @@ impl Access {
         Ok(self.records.get(&SITE_STATE.key([]))?)
     }
 }
-
-/// Returns the time `wait` from now.
-pub(crate) fn after(wait: Duration, now: Timestamp) -> Timestamp {
-    let wait = i64::try_from(wait.as_millis()).unwrap_or(i64::MAX);
-    Timestamp(now.0.saturating_add(wait))
-}

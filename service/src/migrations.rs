@@ -10,8 +10,8 @@ use cluster::outbound::REPLY_CURSOR;
 use store::Migration;
 use store::records::{Records, without_hook};
 
-use supervision::jobs::{Job, Next, PassError, Schedule};
 use crate::{Refusal, Service, ServiceDependencies};
+use supervision::jobs::{Job, Next, PassError, Schedule};
 
 pub(crate) struct MigrationParts {
     records: Records,
@@ -112,4 +112,3 @@ async fn store_reply_cursor(records: &Records) -> Result<(), Refusal> {
     }
     Ok(())
 }
-

@@ -46,7 +46,8 @@ pub use foreign::{
     ArchiveContents, ConvertedProblem, ForeignFormatProblem, reject_free_problem_set_xml,
 };
 pub use imports::{
-    ImportJobs, ImportList, ImportRunner, ImportStatus, ImportView, JobError, LostImportsJob, StartedImport,
+    ImportJobs, ImportList, ImportRunner, ImportStatus, ImportView, JobError, LostImportsJob,
+    StartedImport,
 };
 pub(crate) use listing::title;
 pub use listing::{ProblemList, ProblemQuery, ProblemView};
@@ -54,9 +55,9 @@ pub(crate) use quota::Uploading;
 pub use replacing::{EditConflict, Replacement, UploadMode};
 pub use reporting::ProblemImportOptions;
 pub use scoring::ScoringRulesJob;
-pub use upkeep::{UnusedVersionsJob, VersionFilesJob};
 pub use sources::{ReceivedArchive, VersionSource};
 pub use trial::{TRIAL_WAIT, Trial};
+pub use upkeep::{UnusedVersionsJob, VersionFilesJob};
 pub use uploading::{PendingVersion, UploadedView};
 pub(crate) use uploading::{Turn, blocking};
 pub use uses::ProblemUses;

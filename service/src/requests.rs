@@ -11,6 +11,7 @@ mod responses;
 mod steps;
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use judging::ids::Timestamp;
 use store::records::Records;
@@ -21,6 +22,9 @@ pub use self::keys::{Claim, Fingerprint, IdempotencyKey};
 use self::quota::Quota;
 pub use self::resources::Resource;
 pub use self::responses::{ReplayedResponse, StoredResponse};
+
+/// How long an idempotency key is remembered.
+const KEY_LIFETIME: Duration = Duration::from_hours(24);
 pub(crate) use self::steps::RequestStep;
 
 /// Stores idempotency keys and their responses. It calls no other feature of the service.

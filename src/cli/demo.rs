@@ -141,7 +141,7 @@ impl Demo<'_> {
         let earlier = all.find(|it| {
             it.name == history::NAME && it.tenant == tenant && it.phase == Phase::Running
         });
-        let start = Timestamp(times::now().0 - history::ELAPSED.as_millis() as i64);
+        let start = times::now() - history::ELAPSED;
         let contest = match earlier {
             Some(contest) => contest.clone(),
             None => {
@@ -169,7 +169,7 @@ impl Demo<'_> {
             let fitting = all.filter(|it| it.2 == attempt.is_right);
             // C compiles and runs fastest, and its name sorts first.
             if let Some(program) = fitting.min_by_key(|it| (&it.1, &it.0)) {
-                let at = format_time(Timestamp(start.0 + attempt.at.as_millis() as i64));
+                let at = format_time(start + attempt.at);
                 let path = format!("{CONTESTS}/{}/past-submissions?at={at}", self.contest);
                 self.submit(&path, (attempt.team, problem), program, Some("normal"))?;
             }

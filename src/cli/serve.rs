@@ -119,8 +119,13 @@ impl Args {
 pub(crate) fn configuration(args: &Args) -> anyhow::Result<Option<Config>> {
     let config = layers::load(&args.sources())?;
     if args.print_config {
-        let text = config.listed().and_then(|table| toml::to_string_pretty(&table));
-        anstream::print!("{}", text.context("failed to write the configuration as TOML")?);
+        let text = config
+            .listed()
+            .and_then(|table| toml::to_string_pretty(&table));
+        anstream::print!(
+            "{}",
+            text.context("failed to write the configuration as TOML")?
+        );
         return Ok(None);
     }
     Ok(Some(config))

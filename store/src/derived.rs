@@ -21,7 +21,6 @@ use std::time::Duration;
 
 use tokio::sync::watch;
 
-use supervision::jobs::{Job, Next, PassError, Schedule};
 use self::attempts::NewSummaries;
 use self::state::{Basis, State};
 use crate::database::tables::Table;
@@ -31,6 +30,7 @@ use crate::schema::layouts::SubmissionRecord;
 use crate::writer::fold::Batch;
 use crate::writer::requests::Replication;
 use crate::{Store, StoreError};
+use supervision::jobs::{Job, Next, PassError, Schedule};
 
 /// The pause between two steps of building, which leaves the store's thread to requests.
 const STEP_PAUSE: Duration = Duration::from_millis(2);
@@ -228,4 +228,3 @@ impl Job for DerivedRowsJob {
         let _ = self.changes.changed().await;
     }
 }
-

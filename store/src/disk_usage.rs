@@ -10,9 +10,9 @@ use judging::times::format_time;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use supervision::jobs::{Job, Next, PassError, Schedule};
 use self::history::{History, Sample};
 use crate::Store;
+use supervision::jobs::{Job, Next, PassError, Schedule};
 
 /// The interval between looks at the free space, and the shortest pause between two walks.
 const INTERVAL: Duration = Duration::from_secs(10);

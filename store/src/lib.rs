@@ -71,7 +71,7 @@ pub use queries::views::{
 pub use records::recent_changes::RecordKey;
 pub use recovery::damage::ensure_no_interrupted_restore_or_recovery;
 pub use recovery::{IntegrityReport, Losses, RevokeAccessFn, StoppedStore};
-pub use replica::deleted::KEEP_REPETITIONS_MS;
+pub use replica::deleted::KEEP_REPETITIONS;
 pub use replica::history::{Digest, HistoryOrigin, ReplicaHistory, ReplicaState};
 pub use retention::decisions::{Accepted, Basis, Deletion, Expiry, ExpiryStart, Removal};
 pub use retention::erased_text::{ERASED_TEXT_DEADLINE_MS, MAX_KEPT_COMMIT_MS};

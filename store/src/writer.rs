@@ -29,7 +29,6 @@ use tokio::sync::oneshot;
 use crate::database::ballast::BallastKeeper;
 use crate::database::{Database, applied};
 use crate::disk_space::{self, FreeSpace};
-use supervision::format_error_chain;
 use crate::event_log::LogError;
 use crate::index::arrivals;
 use crate::replica::snapshot;
@@ -40,6 +39,7 @@ use crate::writer::queue::Taken;
 use crate::writer::requests::Request;
 use crate::writer::wakeups::{WakeSchedule, reach, records_changed, wake};
 use crate::{Shared, StoreError, replica, retention};
+use supervision::format_error_chain;
 
 /// Maximum number of records per group commit.
 const MAX_RECORDS: usize = 100;
@@ -346,7 +346,10 @@ fn reopen_when_space_is_free(shared: &Shared, beat: &Heartbeat) -> bool {
                 }
                 Err(StoreError::Damaged { .. }) => continue,
                 Err(error) if note_shortage(shared, Some(&error)) => {}
-                Err(error) => panic!("failed to reopen the database: {}", format_error_chain(&error)),
+                Err(error) => panic!(
+                    "failed to reopen the database: {}",
+                    format_error_chain(&error)
+                ),
             }
         }
         let is_full = shared.ran_full.load(Ordering::Relaxed);

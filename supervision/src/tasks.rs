@@ -13,8 +13,8 @@ use futures_util::FutureExt;
 use futures_util::future::LocalBoxFuture;
 use tokio::sync::watch;
 
-use crate::jobs::{Job, Runner};
 use crate::Supervision;
+use crate::jobs::{Job, Runner};
 
 /// The actor of a task receives only pings and injected faults.
 const MAILBOX: usize = 16;

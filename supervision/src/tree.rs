@@ -5,9 +5,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use actix::prelude::*;
 
-use crate::jobs::JobRegistry;
 use crate::faults::{Faults, InjectPanic, PanicPlace};
 use crate::intensity::RestartLimit;
+use crate::jobs::JobRegistry;
 use crate::linked::ChildDown;
 use crate::registry::Registry;
 use crate::root::{Heartbeat, WatchdogConfig};

@@ -317,10 +317,6 @@ pub fn sanitize_and_truncate(text: &str, max: usize) -> String {
         .collect()
 }
 
-pub(crate) fn after(at: Timestamp, time: Duration) -> Timestamp {
-    Timestamp(at.0.saturating_add(i64::try_from(time.as_millis()).unwrap_or(i64::MAX)))
-}
-
 pub(crate) fn until(at: Timestamp) -> Duration {
-    Duration::from_millis(u64::try_from(at.0.saturating_sub(wall_now().0)).unwrap_or(0))
+    at.since(wall_now())
 }

@@ -215,7 +215,7 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
         {
             return;
         }
-        let since = Timestamp(at.wall.0.saturating_sub(DAY_MS));
+        let since = at.wall.plus_millis(-DAY_MS);
         let stored =
             self.store
                 .user_submission_times(&submission.tenant, &submission.user, since, depth);

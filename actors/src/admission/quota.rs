@@ -85,7 +85,7 @@ impl QuotaLog {
     ) -> impl Iterator<Item = (QuotaWindow, LimitStatus)> {
         let millis = |ms: i64| Duration::from_millis(ms.unsigned_abs());
         limits.windows().map(move |(window, limit, length)| {
-            let leaves_in = |at: Timestamp| at.0.saturating_add(length).saturating_sub(now.0);
+            let leaves_in = |at: Timestamp| at.plus_millis(length).millis_since(now);
             let outside = self.times.partition_point(|(at, _)| leaves_in(*at) <= 0);
             let used = (self.times.len() - outside).min(limit as usize);
             let first = self.times.get(self.times.len() - used);

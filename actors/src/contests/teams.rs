@@ -4,6 +4,7 @@
 use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::sync::{Arc, Weak};
+use std::time::Duration;
 
 use contests::records::{CONTEST_PARTS, split_key};
 use contests::{
@@ -17,7 +18,7 @@ use store::{Store, StoreError};
 use super::Contests;
 
 /// How long the teams of a finished contest that nobody follows stay in memory.
-const IDLE_MS: i64 = 600_000;
+const IDLE_TIMEOUT: Duration = Duration::from_mins(10);
 /// Older contests drop their teams once newer ones have this many. Each takes about 1 kB.
 const MAX_IDLE_TEAMS: usize = 50_000;
 
@@ -68,7 +69,7 @@ impl IdleTeams {
         self.0.clear();
         let mut newer_teams = 0;
         for (since, contest) in idle {
-            if now.0 - since.0 >= IDLE_MS || newer_teams >= MAX_IDLE_TEAMS {
+            if now.since(*since) >= IDLE_TIMEOUT || newer_teams >= MAX_IDLE_TEAMS {
                 due.push(contest);
             } else {
                 newer_teams += contest.teams.len();

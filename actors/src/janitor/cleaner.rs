@@ -22,7 +22,7 @@ use crate::problems::ProblemLibrary;
 
 /// A gateway that expires by itself stays this far behind its clock, so that it deletes nothing
 /// that the leader's [`ExpiryStart`] keeps.
-const LOCAL_DELAY_MS: i64 = 10_000;
+const LOCAL_DELAY: Duration = Duration::from_secs(10);
 /// How often a deletion looks whether the scoreboards have caught up.
 const FOLLOW_INTERVAL: Duration = Duration::from_millis(5);
 
@@ -124,13 +124,13 @@ impl Cleaner {
 
     /// Returns this server's own cutoff.
     pub(super) fn cutoff(&self) -> Cutoff {
-        let delay_ms = if self.expires_locally() {
-            LOCAL_DELAY_MS
+        let delay = if self.expires_locally() {
+            LOCAL_DELAY
         } else {
-            0
+            Duration::ZERO
         };
         Cutoff {
-            now: Timestamp(self.store.clock().now().0 - delay_ms),
+            now: self.store.clock().now() - delay,
             periods: self.guard.periods(),
             is_agreed: false,
         }

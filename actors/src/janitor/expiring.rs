@@ -115,7 +115,7 @@ impl Cleaner {
             let newest_event = head.result.map_or(head.seq, |result| result.seq);
             let awaits_webhook = || may_wait && (self.awaits_webhook)(id, newest_event);
             let expired_by = match unsent.contains_key(&id) {
-                true => Timestamp(now.0 - MAX_PRODUCER_WAIT_DAYS * DAY_MS),
+                true => now.plus_millis(-MAX_PRODUCER_WAIT_DAYS * DAY_MS),
                 false => now,
             };
             usage.has_expired(&policy, target, &head.submission, expired_by) && !awaits_webhook()

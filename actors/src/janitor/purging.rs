@@ -3,7 +3,7 @@
 use judging::ids::Timestamp;
 use judging::records::{KindProperty, RecordSet};
 use store::event_log::LogError;
-use store::{Expiry, KEEP_REPETITIONS_MS, Removal, StoreError};
+use store::{Expiry, KEEP_REPETITIONS, Removal, StoreError};
 
 use super::cleaner::{Cleaner, Cutoff};
 use super::obsolete::{DAY_MS, ObsoleteRecordChecker};
@@ -51,7 +51,7 @@ impl Cleaner {
             Some(_) => KEEP_COMMITS_MS,
             None => KEEP_COMMITS_ALONE_MS,
         };
-        let before = Timestamp(cutoff.now.0 - period_ms);
+        let before = cutoff.now.plus_millis(-period_ms);
         let kept = self.blocking(|this| this.store.retained_commits()).await?;
         let is_due = kept.first().is_some_and(|(_, at)| *at < before);
         if is_due && self.may_expire(cutoff) {
@@ -61,7 +61,7 @@ impl Cleaner {
     }
 
     async fn purge_repetitions(&self, cutoff: Cutoff) -> Result<(), LogError> {
-        let before = Some(Timestamp(cutoff.now.0 - KEEP_REPETITIONS_MS));
+        let before = Some(cutoff.now - KEEP_REPETITIONS);
         let mut after = None;
         while self.may_expire(cutoff) {
             let read = self.blocking(move |this| this.store.duplicates_and_deletions_after(after));

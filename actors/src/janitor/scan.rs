@@ -1,6 +1,7 @@
 //! Selects what has expired. A cleanup and a dry run use the same scan, which only reads.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use judging::ids::Timestamp;
 use judging::submissions::Submission;
@@ -13,7 +14,7 @@ use crate::usage::ObjectUsesSnapshot;
 
 /// A submission that is further in the future was received with a wrong clock. It must not stop
 /// the cursor.
-const MAX_AHEAD_MS: i64 = 3_600_000;
+const MAX_AHEAD: Duration = Duration::from_hours(1);
 /// The most submissions that a dry run reads for each target.
 const MAX_DRY_RUN_READS: usize = 200_000;
 
@@ -68,8 +69,7 @@ impl Scan {
             }
             self.ranges.pop();
         }
-        let young =
-            self.shortest.cutoff(self.now)..Timestamp(self.now.0.saturating_add(MAX_AHEAD_MS));
+        let young = self.shortest.cutoff(self.now)..self.now + MAX_AHEAD;
         let mut heads = self.store.submission_heads_after(self.cursor)?;
         while heads
             .pop_if(|it| young.contains(&it.submission.received_at))

@@ -133,10 +133,7 @@ async fn expired_submissions_are_deleted_with_their_dependent_data() {
             .len(),
         3
     );
-    assert_eq!(
-        clean_up(&cleaner).await,
-        Ok(CleanupReport::default())
-    );
+    assert_eq!(clean_up(&cleaner).await, Ok(CleanupReport::default()));
     store.close();
     let tree = Supervision::new(Faults::off(), |_| {});
     let clock = Arc::new(ManualClock::default());

@@ -53,4 +53,3 @@ async fn compile_all(env: &JudgeEnvironment, package: &ProblemPackage, lease: &S
     }
     env.precompiled_packages.insert(package.hash);
 }
-

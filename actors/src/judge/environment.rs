@@ -1,13 +1,13 @@
 //! The state that all judgements on a judgehost share.
 
-use std::num::NonZeroUsize;
 use std::collections::{HashMap, HashSet};
+use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use lru::LruCache;
 use judging::ids::ContentHash;
+use lru::LruCache;
 use parking_lot::Mutex;
 use store::event_log::EventLog;
 use supervision::clock::Clock;

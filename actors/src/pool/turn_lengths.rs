@@ -6,9 +6,9 @@
 use std::num::NonZeroUsize;
 use std::time::Duration;
 
-use lru::LruCache;
 use judging::ids::{LanguageId, TenantId};
 use judging::submissions::Submission;
+use lru::LruCache;
 
 /// The shortest turn. It is several times what an interpreter needs to start.
 const MIN_TURN: Duration = Duration::from_millis(500);

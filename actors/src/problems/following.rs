@@ -118,7 +118,7 @@ impl ProblemLibrary {
         now: Timestamp,
     ) -> Entry {
         let latest = self.with_inventory(|it| it.last_change_time(&problem));
-        let at = latest.map_or(now, |it| Timestamp(it.0.saturating_add(1)).max(now));
+        let at = latest.map_or(now, |it| it.plus_millis(1).max(now));
         let is_committed = self.with_inventory(|it| it.is_committed(&problem));
         let number = if is_committed {
             VersionMark::COMMITTED_MARK_NUMBER

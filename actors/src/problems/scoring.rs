@@ -21,7 +21,8 @@ use super::{PackageUnavailable, ProblemLibrary, VersionState};
 /// Keeps a record near 4 kB.
 const PIECE_BYTES: usize = 4000;
 /// The number of derived full scores that are kept in memory.
-pub(super) const MAX_DERIVED_SCORES: NonZeroUsize = NonZeroUsize::new(4096).expect("it is not zero");
+pub(super) const MAX_DERIVED_SCORES: NonZeroUsize =
+    NonZeroUsize::new(4096).expect("it is not zero");
 
 /// The rules by which a judgement is scored.
 #[derive(Clone, Copy, Debug, Default)]

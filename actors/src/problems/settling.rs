@@ -6,6 +6,7 @@
 
 use std::io;
 use std::sync::Arc;
+use std::time::Duration;
 
 use judging::ids::Timestamp;
 
@@ -15,7 +16,7 @@ use super::uploads::Uploads;
 use super::{ProblemLibrary, UploadError};
 
 /// How long files wait for their commit, which is far longer than any request takes.
-const HOLD_MS: i64 = 15 * 60_000;
+const HOLD_TIME: Duration = Duration::from_mins(15);
 
 impl ProblemLibrary {
     /// Loads the versions that have come into use, describes committed ones and removes the files
@@ -55,14 +56,14 @@ impl ProblemLibrary {
         self.state()
             .held
             .values()
-            .any(|it| now.0 - it.since.0 > HOLD_MS)
+            .any(|it| now.since(it.since) > HOLD_TIME)
     }
 
     /// Gives up those files. The store must have caught up, because it may lack their commit.
     pub fn release_expired_version_holds(&self, now: Timestamp) {
         self.state()
             .held
-            .retain(|_, it| now.0 - it.since.0 <= HOLD_MS);
+            .retain(|_, it| now.since(it.since) <= HOLD_TIME);
     }
 
     /// Keeps the files of deleted versions until the result is dropped. New versions are not

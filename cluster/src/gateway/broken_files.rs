@@ -11,8 +11,8 @@ use std::time::Duration;
 use actors::contests::{BROKEN_FILES, BrokenFile, Registry};
 use store::records::{RecordError, Records};
 
-use supervision::jobs::{Job, Next, PassError, Schedule};
 use super::{Members, ReadBarrier, roster};
+use supervision::jobs::{Job, Next, PassError, Schedule};
 
 const INTERVAL: Duration = Duration::from_millis(500);
 /// The most files that a gateway reports.

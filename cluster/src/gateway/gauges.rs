@@ -69,8 +69,7 @@ impl Gauges {
 
     /// Records that a judgement in a pool has ended.
     pub(super) fn judged(&mut self, pool: PoolKind, report: &VerdictReport) {
-        let took = report.ended_at.0.saturating_sub(report.started_at.0);
-        let took = Duration::from_millis(u64::try_from(took).unwrap_or(0));
+        let took = report.ended_at.since(report.started_at);
         if let Some(pool) = self.pools.get_mut(&pool) {
             // An exponential moving average, dominated by the last ten judgements.
             let mean = pool

@@ -17,12 +17,12 @@ use store::Store;
 use store::records::{RecordError, Records};
 use tokio::sync::watch;
 
-use supervision::jobs::{Job, Next, PassError, Schedule};
 use super::toolchains::{AnnouncedToolchain, MAX_LANGUAGES};
 use super::{Announcement, Members, ToolchainMismatch, ToolchainVersions};
 use crate::environments::{AnnouncedEnvironment, AnnouncedEnvironments};
 use crate::rules::Millis;
 use crate::rules::presence::Role;
+use supervision::jobs::{Job, Next, PassError, Schedule};
 
 /// The languages that a judgehost has or recently had.
 const LANGUAGES: RecordType<AnnouncedToolchain, 1> = RecordType::new(CLUSTER, "language/{id}");
@@ -334,7 +334,9 @@ impl Job for LanguageRecordsJob {
             return Ok(Next::Interval);
         }
         languages.report_mismatches(&mut self.reported);
-        languages.update(&self.records, &mut self.away_since).await?;
+        languages
+            .update(&self.records, &mut self.away_since)
+            .await?;
         Ok(Next::Interval)
     }
 }

@@ -227,7 +227,7 @@ impl Members {
             if let Some(known) = presence.state_of(role, &name, instance) {
                 status.clock = known.status.clock.clone();
             }
-            let offset = sent_at.0.saturating_sub(self.wall_now().0);
+            let offset = sent_at.millis_since(self.wall_now());
             status.clock.add(offset);
         }
         let received = presence.record_announcement(role, &name, instance, announcement, now);

@@ -17,11 +17,11 @@ use store::event_log::LogError;
 use store::records::{RecordError, Records};
 use uuid::Uuid;
 
-use supervision::jobs::{Job, Next, PassError, Schedule};
 use super::{Members, PeerChecks, ReadBarrier};
 use crate::rules::presence::{MAX_MEMBERS, Role};
 use crate::rules::reception::SILENCE_THRESHOLD_MS;
 use crate::stream_log::PUBLISH_TIMEOUT;
+use supervision::jobs::{Job, Next, PassError, Schedule};
 
 const GATEWAYS: RecordType<KnownGateway, 1> = RecordType::new(CLUSTER, "gateway/{name}");
 

@@ -63,8 +63,7 @@ pub(super) fn priority(
 /// contestant.
 pub(super) fn submitted_at(incoming: &IncomingMessage, sent_at: Option<Timestamp>) -> Timestamp {
     let arrived = incoming.arrived_at;
-    let is_sound =
-        |at: &Timestamp| (0..LONGEST_WAIT_MS).contains(&(arrived.0.saturating_sub(at.0)));
+    let is_sound = |at: &Timestamp| (0..LONGEST_WAIT_MS).contains(&arrived.millis_since(*at));
     sent_at.filter(is_sound).unwrap_or(arrived)
 }
 
@@ -86,6 +85,6 @@ pub(super) fn expires_at(
     })?;
     let arrived_at = incoming.arrived_at;
     let since = opened.sent_at.unwrap_or(arrived_at).min(arrived_at);
-    let at = Timestamp(since.0.saturating_add(i64::from(ms)));
+    let at = since.plus_millis(ms.into());
     Ok(Some(opened.expires_at.map_or(at, |other| at.min(other))))
 }

@@ -84,7 +84,7 @@ pub struct GatewayClock {
 impl Clock for GatewayClock {
     fn now(&self) -> Timestamp {
         let offset_ms = self.members.gateway_clock_offset_ms();
-        Timestamp(self.local.now().0.saturating_add(offset_ms))
+        self.local.now().plus_millis(offset_ms)
     }
 
     fn monotonic(&self) -> Duration {

@@ -8,9 +8,9 @@ use actors::compile_cache::CompiledProgramEraser;
 use store::retention::policy::Period;
 use tokio::sync::Notify;
 
-use supervision::jobs::{Job, Next, PassError, Schedule};
 use crate::gateway::Members;
 use crate::rules::presence::Role;
+use supervision::jobs::{Job, Next, PassError, Schedule};
 
 /// Interval between looks at the announcements.
 const INTERVAL: Duration = Duration::from_millis(250);

@@ -3,6 +3,7 @@
 //! ends and gives it the version that is then in use.
 
 use std::cmp::Reverse;
+use std::time::Duration;
 
 use judging::ids::{ContentHash, ContestId, ProblemId, Timestamp};
 use serde::{Deserialize, Serialize};
@@ -13,7 +14,7 @@ use crate::messages::Envelope;
 use crate::rules::passing::PassingHistory;
 
 /// How long a pause is announced after its end, for the jobs that were queued throughout.
-const ANNOUNCED_FOR_MS: i64 = 86_400_000;
+const ANNOUNCED_FOR: Duration = Duration::from_hours(24);
 /// The most pauses in an announcement.
 const MAX_PAUSES: usize = 256;
 
@@ -41,7 +42,7 @@ impl AnnouncedPause {
     ) -> Option<Vec<Self>> {
         let mut all = store.all_problem_pauses().ok()?;
         let now = store.clock().now();
-        all.retain(|(_, _, ended)| ended.is_none_or(|end| now.0 - end.0 < ANNOUNCED_FOR_MS));
+        all.retain(|(_, _, ended)| ended.is_none_or(|end| now.since(end) < ANNOUNCED_FOR));
         // Pauses that still last sort first, then the latest ends, so the limit drops the oldest.
         all.sort_by_key(|(_, _, ended)| ended.map(Reverse));
         all.truncate(MAX_PAUSES);

@@ -2,6 +2,7 @@
 
 use std::convert::Infallible;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use judging::events::{Event, Sequenced};
 use judging::ids::JudgementId;
@@ -21,7 +22,7 @@ pub const REPLY_CURSOR: RecordType<Cursor, 0> = RecordType::new(DELIVERY, "repli
 /// The number of events per read. Each can have several megabytes.
 const BATCH: usize = 32;
 /// Where the cursor is only a guess, verdicts older than this many milliseconds count as sent.
-const MAX_AGE_MS: i64 = 3_600_000;
+const MAX_AGE: Duration = Duration::from_hours(1);
 
 /// Clears [`OutboundSender::is_replying`] when this gateway stops sending.
 struct Replying<'a>(&'a AtomicBool);
@@ -46,7 +47,7 @@ impl OutboundSender {
                 continue;
             };
             for event in &events {
-                let is_old = self.clock.now().0.saturating_sub(event.at.0) > MAX_AGE_MS;
+                let is_old = self.clock.now().since(event.at) > MAX_AGE;
                 match &event.event {
                     Event::Judged(report) if !(is_old && event.seq <= guessed_through) => {
                         self.start_replies(&mut consumer, event, report.judgement)?;

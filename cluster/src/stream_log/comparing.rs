@@ -41,8 +41,8 @@ pub(super) async fn run(shared: &Shared, source: &PeerHistoryAccess) {
         }
         if own.standing.history.is_some() {
             let since = own.agreed_at.unwrap_or(comparable_since);
-            let age = shared.clock.now().0 - since.max(comparable_since).0;
-            metrics::gauge!("gavel_agreement_age_seconds").set(age as f64 / 1000.0);
+            let age = shared.clock.now().since(since.max(comparable_since));
+            metrics::gauge!("gavel_agreement_age_seconds").set(age);
         }
     }
 }

@@ -10,10 +10,10 @@ use judging::ids::Timestamp;
 use judging::records::{CLUSTER, RecordType};
 use store::records::Records;
 
-use supervision::jobs::{Job, Next, PassError, Schedule};
 use super::markers::STORED_EVERY;
 use super::{PUBLISH_TIMEOUT, Shared, StreamLog};
 use crate::publisher::PublishError;
+use supervision::jobs::{Job, Next, PassError, Schedule};
 
 /// When the stream was last padded, or when the cluster began to count.
 const PADDED_AT: RecordType<Timestamp, 0> = RecordType::new(CLUSTER, "stream-padded");

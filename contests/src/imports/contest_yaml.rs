@@ -171,7 +171,7 @@ fn times(
         }
     };
     let shift = start.zip(written.and_then(Result::ok));
-    let shift = shift.map_or(0, |(start, written)| start.0 - written.0);
+    let shift = shift.map_or(0, |(start, written)| start.millis_since(written));
     let [end, freeze, thaw] = [&["end_time"][..], &FREEZE_TIME, &THAW_TIME].map(|keys| {
         let time = resolve(&entry.text(keys, notes)?, start?, shift, zone.as_deref());
         let report = |reason| notes.error(&entry.place, format!("{} {reason}", keys[0]));
@@ -182,7 +182,7 @@ fn times(
     let frozen = entry.typed(&FREEZE_LENGTH, form, notes, length);
     match (start, duration, end) {
         (Some(_), None, None) => notes.error(&entry.place, "it needs a duration or an end_time"),
-        (Some(start), Some(length), Some(end)) if end.0 - start.0 != millis(length) => {
+        (Some(start), Some(length), Some(end)) if end != start + length => {
             notes.error(&entry.place, "end_time and duration disagree");
         }
         _ => {}
@@ -207,8 +207,8 @@ fn resolve(
 ) -> Result<Timestamp, String> {
     let sign = if text.starts_with('-') { -1 } else { 1 };
     match parse_human_duration(text.trim_start_matches(['+', '-'])) {
-        Some(length) => Ok(Timestamp(start.0 + sign * millis(length))),
-        None => parse_local_time(text, zone).map(|time| Timestamp(time.0 + shift)),
+        Some(length) => Ok(start.plus_millis(sign * millis(length))),
+        None => parse_local_time(text, zone).map(|time| time.plus_millis(shift)),
     }
 }
 

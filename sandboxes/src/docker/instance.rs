@@ -7,8 +7,8 @@
 //! acquired. A lock that is not visible from this process, because a service or container has
 //! private directories, is assumed to be held until the host reboots.
 
-use std::fs::File;
 use std::collections::{HashMap, HashSet};
+use std::fs::File;
 use std::path::{Path, PathBuf};
 
 use bollard::Docker;

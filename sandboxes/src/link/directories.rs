@@ -4,8 +4,8 @@
 //! therefore rewritten in arguments, environment variables and the executable's path; see
 //! [`relocated`].
 
-use std::fs::File;
 use std::collections::HashMap;
+use std::fs::File;
 use std::fs::Permissions;
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};

@@ -6,9 +6,9 @@ use std::io::{Read, Write};
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
+use ring::digest::{Context, SHA256};
 use rustix::fs::{MemfdFlags, SealFlags};
 use serde::Deserialize;
-use ring::digest::{Context, SHA256};
 
 use crate::link::embedded;
 use crate::link::faults::step;
@@ -179,7 +179,11 @@ fn sha256(mut file: &File) -> std::io::Result<String> {
         }
     }
     let digest = hasher.finish();
-    Ok(digest.as_ref().iter().map(|byte| format!("{byte:02x}")).collect())
+    Ok(digest
+        .as_ref()
+        .iter()
+        .map(|byte| format!("{byte:02x}"))
+        .collect())
 }
 
 fn read_all(file: File) -> std::io::Result<Vec<u8>> {

@@ -49,7 +49,8 @@ fn open_directory(path: &Path) -> std::io::Result<File> {
         path,
         OFlags::RDONLY | OFlags::DIRECTORY | OFlags::CLOEXEC,
         Mode::empty(),
-    )?.into())
+    )?
+    .into())
 }
 
 fn make(path: &Path) -> std::io::Result<()> {
@@ -120,7 +121,8 @@ impl InstanceGroups {
         // not yet locked.
         make(&parents[0]).map_err(step("create the parent control group"))?;
         let parent = open_directory(&parents[0]).map_err(step("open the parent control group"))?;
-        parent.lock()
+        parent
+            .lock()
             .map_err(step("lock the parent control group"))?;
         if !is_at(&parent, &parents[0]) {
             // The parent was removed while waiting for the lock. Once it is locked, no other

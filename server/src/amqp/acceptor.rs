@@ -191,7 +191,7 @@ impl RequestAcceptor {
 /// Classifies a refusal as temporary or permanent. Invalid and conflicting requests are permanent.
 /// `at` is the path of the request's fields within the message.
 fn refused(refusal: Refusal, arrived_at: Timestamp, at: &str) -> IntakeRefusal {
-    let age = u128::try_from(wall_now().0 - arrived_at.0);
+    let age = u128::try_from(wall_now().millis_since(arrived_at));
     let is_news = age.is_ok_and(|age| age < UNKNOWN_PROBLEM_GRACE.as_millis());
     match refusal {
         Refusal::Never(refusal) if !is_news || refusal.code != Code::UnknownProblem => {

@@ -15,8 +15,8 @@ use gavel_config::model::Config;
 use store::retention::policy::{Period, Policy};
 use store::{CleanupTarget, Store};
 
-use supervision::jobs::{Job, Next, PassError, Schedule};
 use super::System;
+use supervision::jobs::{Job, Next, PassError, Schedule};
 
 /// Submissions are refused for up to this long while the cache has space that the disk needs.
 const INTERVAL: Duration = Duration::from_secs(3);
@@ -85,5 +85,4 @@ impl ProgramCopies {
         let policy = Policy::read(store, store.retention_guard()?.periods());
         Some(policy.ok()?.shortest_period(CleanupTarget::Submissions))
     }
-
 }

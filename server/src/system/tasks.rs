@@ -8,11 +8,6 @@
 use std::net::TcpListener;
 use std::sync::Arc;
 
-use cluster::outbound::Outbound;
-use gavel_service::webhooks::{WebhookHealthJob, WebhookKeysJob};
-use gavel_service::operations::{CanaryJob, FullDiskJob, MaintenanceJob};
-use gavel_service::contests::{ContestFilesJob, MissingFilesJob};
-use gavel_service::access::user_data::{ErasuresJob, TenantDataJob};
 use actors::janitor::Janitor;
 use anyhow::Context;
 use cluster::duty::LeaderDuty;
@@ -21,15 +16,25 @@ use cluster::gateway::{
 };
 use cluster::judgehost::DiskWatch;
 use cluster::operating::{SelfCheck, erasures};
-use cluster::stream_log::{self, PaddingJob, PeerHistoryAccess, RevocationReplayRequest, RevocationReplayer};
+use cluster::outbound::Outbound;
+use cluster::stream_log::{
+    self, PaddingJob, PeerHistoryAccess, RevocationReplayRequest, RevocationReplayer,
+};
 use cluster::transfer::builds::BuildWorker;
 use gavel_config::model::Config;
-use gavel_service::{MigrationsJob, Service, StartupRecordsJob};
 use gavel_service::access::Access;
-use gavel_service::problems::{ChangedDirectoriesJob, ImportRunner, LostImportsJob, ScoringRulesJob, UnusedVersionsJob, VersionFilesJob};
+use gavel_service::access::user_data::{ErasuresJob, TenantDataJob};
+use gavel_service::contests::{ContestFilesJob, MissingFilesJob};
+use gavel_service::operations::{CanaryJob, FullDiskJob, MaintenanceJob};
+use gavel_service::problems::{
+    ChangedDirectoriesJob, ImportRunner, LostImportsJob, ScoringRulesJob, UnusedVersionsJob,
+    VersionFilesJob,
+};
+use gavel_service::webhooks::{WebhookHealthJob, WebhookKeysJob};
+use gavel_service::{MigrationsJob, Service, StartupRecordsJob};
 use store::Migration;
-use supervision::jobs::PassError;
 use supervision::Supervision;
+use supervision::jobs::PassError;
 use supervision::tasks::TaskGroup;
 use workspaces::apps::AppListener;
 use workspaces::tunnel;
@@ -206,13 +211,17 @@ impl System {
         let tasks = &self.tasks.service;
         let programs = || Arc::clone(&self.programs);
         if let Some(service) = &self.service {
-            tasks.spawn_job("erasures", ErasuresJob::new(Arc::clone(service), programs()));
+            tasks.spawn_job(
+                "erasures",
+                ErasuresJob::new(Arc::clone(service), programs()),
+            );
             let deleting = TenantDataJob(Arc::clone(service));
             tasks.spawn_job("tenant-data", self.duty().restrict(deleting));
         }
         if let Some(link) = &self.link {
             let members = Arc::clone(&link.members);
-            let job = erasures::ErasedProgramsJob::new(programs(), members, Arc::clone(&link.speak));
+            let job =
+                erasures::ErasedProgramsJob::new(programs(), members, Arc::clone(&link.speak));
             tasks.spawn_job("erased-programs", job);
         }
     }

@@ -402,7 +402,7 @@ impl Access {
     /// Dates a new account after those with its name, so that a slow clock cannot take a login.
     pub(super) fn after_namesakes(&self, mut new: Account) -> Result<Account, Refusal> {
         for older in self.namesakes(&new.name)? {
-            new.created_at = new.created_at.max(Timestamp(older.created_at.0 + 1));
+            new.created_at = new.created_at.max(older.created_at.plus_millis(1));
         }
         Ok(new)
     }

@@ -201,7 +201,9 @@ impl Access {
             {
                 return;
             }
-            let left = caller.expires_at.map_or(Duration::MAX, |at| at.since(self.now()));
+            let left = caller
+                .expires_at
+                .map_or(Duration::MAX, |at| at.since(self.now()));
             let _ = tokio::time::timeout(left, changes.changed()).await;
             tokio::time::sleep(RECHECK_INTERVAL).await;
         }

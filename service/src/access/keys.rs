@@ -9,11 +9,11 @@ use serde::{Deserialize, Serialize};
 use store::records::{RecordLookupField, Transaction};
 use utoipa::ToSchema;
 
+use super::Access;
 use super::accounts::check_name;
 use super::aggregates::credentials;
 use super::records::API_KEYS;
 use super::secrets::{Hash, Secret, random};
-use super::{Access, after};
 use crate::commands::retrying;
 use crate::operations::audit::{self, Subject};
 use crate::paging::{Page, PageQuery};
@@ -334,7 +334,7 @@ impl Access {
 
 /// Reads the field `expires` of a request, which is a time or a duration.
 pub(crate) fn parse_expiry(text: &str, now: Timestamp) -> Result<Timestamp, Refusal> {
-    let at = parse_time(text).or_else(|| Some(after(parse_span(text).ok()?.0, now)));
+    let at = parse_time(text).or_else(|| Some(now + parse_span(text).ok()?.0));
     let message =
         "expires must be a future time or a duration, such as 2027-06-01T00:00:00Z or 90d";
     at.filter(|at| *at > now)

@@ -3,16 +3,16 @@
 //! **Invariants**: an unknown name costs the same hashing time and rate limit tokens as a wrong
 //! password. Memory use is bounded regardless of how many names and addresses are tried.
 
-use std::num::NonZeroUsize;
 use std::collections::HashMap;
 use std::hash::{BuildHasher, RandomState};
 use std::net::IpAddr;
+use std::num::NonZeroUsize;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
-use lru::LruCache;
 use actors::admission::{BucketLimits, LimitUsage, TokenBucket, UsageOutbox, client_network};
 use argon2::{Argon2, Params, PasswordHasher, PasswordVerifier};
+use lru::LruCache;
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
@@ -70,7 +70,11 @@ struct Tries {
 
 impl Default for Tries {
     fn default() -> Self {
-        Self { places: RandomState::new(), buckets: HashMap::new(), known: LruCache::sparse(MAX_KNOWN) }
+        Self {
+            places: RandomState::new(),
+            buckets: HashMap::new(),
+            known: LruCache::sparse(MAX_KNOWN),
+        }
     }
 }
 

@@ -14,7 +14,7 @@ use super::aggregates::{sessions_of, validity_of};
 use super::authentication::NO_LOGIN;
 use super::records::SESSIONS;
 use super::secrets::{Hash, Secret, random};
-use super::{Access, VerifiedCredentials, after};
+use super::{Access, VerifiedCredentials};
 use crate::commands::retrying;
 use crate::{Caller, Refusal};
 
@@ -56,7 +56,7 @@ impl Access {
         let session = Session {
             hash: Hash::of(&secret).to_string(),
             stamp: account.stamp(),
-            expires_at: after(self.session_lifetime, self.now()),
+            expires_at: self.now() + self.session_lifetime,
         };
         retrying(|| async {
             let mut tx = self.records.begin([sessions_of(&account.key())]).await?;

@@ -15,11 +15,11 @@ use serde::{Deserialize, Serialize};
 use store::records::without_hook;
 use utoipa::ToSchema;
 
+use super::Access;
 use super::caller::Watched;
 use super::contest_tokens::{self, ContestTokenClaim};
 use super::records::WATCH_SECRET;
 use super::secrets::{Secret, random};
-use super::{Access, after};
 use crate::commands::retrying;
 use crate::views::times;
 use crate::webhooks::SealingKey;
@@ -74,7 +74,7 @@ impl Service {
             return Err(caller.may_not("get a watch token for the submissions of others"));
         }
         let key = self.access().current_watch_key().await?;
-        let latest = after(LIFETIME, self.now());
+        let latest = self.now() + LIFETIME;
         let expires_at = caller.expires_at.map_or(latest, |own| own.min(latest));
         let claims = format!("{PREFIX}{id}_{}", expires_at.0);
         Ok(WatchToken {

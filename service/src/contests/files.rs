@@ -6,11 +6,11 @@ use judging::ids::ContestId;
 use judging::records::Aggregate;
 use store::records::without_hook;
 
-use supervision::jobs::{Job, Next, PassError, Schedule};
 use super::aggregates::Part;
 use crate::commands::retrying;
 use crate::operations::audit::{self, Subject};
 use crate::{Caller, Refusal, Service};
+use supervision::jobs::{Job, Next, PassError, Schedule};
 
 /// Stores the changes of all files after the start.
 #[derive(Clone)]

@@ -272,14 +272,16 @@ impl Service {
             problem: listed.id.to_string(),
             language: one.language.to_string(),
             received_at: iso(at),
-            late_seconds: u64::try_from(at.0 - end.0).unwrap_or(0).div_ceil(1000),
+            late_seconds: u64::try_from(at.millis_since(end))
+                .unwrap_or(0)
+                .div_ceil(1000),
             verdict: match &found.state {
                 SubmissionState::Judged(summary) => Some(summary.verdict.code().to_owned()),
                 SubmissionState::Queued | SubmissionState::Judging { .. } => None,
             },
             admitted_as: is_admitted(store, &contest.id, one.id)?.then(|| copy.to_string()),
         };
-        Ok(Some((late, at.min(Timestamp(end.0 - 1)))))
+        Ok(Some((late, at.min(end.plus_millis(-1)))))
     }
 }
 

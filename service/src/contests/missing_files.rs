@@ -4,8 +4,8 @@
 //! A gateway reports the files that it has lost. The others add their own report if they lack that
 //! file too.
 
-use std::sync::Arc;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 use cluster::gateway::roster::known_gateways;
@@ -13,8 +13,8 @@ use judging::ids::ContestId;
 use judging::records::{CLUSTER, RecordType};
 use store::records::{RecordError, Records};
 
-use supervision::jobs::{Job, Next, PassError, Schedule};
 use crate::{Refusal, Service};
+use supervision::jobs::{Job, Next, PassError, Schedule};
 
 const MISSING_FILES: RecordType<bool, 2> =
     RecordType::new(CLUSTER, "missing-file/{contest}/{gateway}");
@@ -65,7 +65,9 @@ impl Job for MissingFilesJob {
         // Passing the read barrier adds a message to the stream, so an idle gateway does not.
         let seen = Some(service.reports_and_gateways()?);
         if seen != self.last_seen {
-            service.update_reports(&self.gateway, &mut self.unreported).await?;
+            service
+                .update_reports(&self.gateway, &mut self.unreported)
+                .await?;
             self.last_seen = seen;
         }
         Ok(Next::Interval)

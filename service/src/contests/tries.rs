@@ -4,6 +4,7 @@
 //! which is a commit, so two gateways cannot both give out the last try.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use actors::admission::Receipt;
 use contests::JURY_TEAM;
@@ -20,7 +21,7 @@ use crate::commands::retrying;
 use crate::{Caller, Refusal, Service};
 
 /// After this time, the gateway that reserved a try is taken to have failed.
-const RESERVATION_MS: i64 = 60_000;
+const RESERVATION_LIFETIME: Duration = Duration::from_mins(1);
 /// The most reservations of one team, which keeps their record small.
 const MAX_RESERVATIONS: usize = 100;
 
@@ -129,7 +130,7 @@ impl Service {
         let mut others = Vec::new();
         for one in records.get(&key)?.unwrap_or_default() {
             if one.submission != own
-                && self.now().0 - one.at.0 < RESERVATION_MS
+                && self.now().since(one.at) < RESERVATION_LIFETIME
                 && !self.contests.store.has_submission(one.submission)?
             {
                 others.push(one);

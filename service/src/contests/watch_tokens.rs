@@ -13,9 +13,9 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::aggregates::Part;
+use crate::access::Secret;
 use crate::access::contest_tokens::{CONTEST_TOKENS, ContestToken};
 use crate::access::keys::parse_expiry;
-use crate::access::{Secret, after};
 use crate::commands::retrying;
 use crate::operations::audit::{self, Subject};
 use crate::paging::PageQuery;
@@ -195,10 +195,10 @@ impl NewContestWatchToken {
     }
 
     fn expiry(&self, contest: &Contest, now: Timestamp) -> Result<Timestamp, Refusal> {
-        let latest = after(Duration::from_secs(MAX_LIFETIME_DAYS * DAY_SECONDS), now);
+        let latest = now + Duration::from_secs(MAX_LIFETIME_DAYS * DAY_SECONDS);
         let Some(requested) = &self.expires else {
             let end = contest.schedule.latest_deadline().max(now);
-            return Ok(after(DEFAULT_AFTER_END, end).min(latest));
+            return Ok(latest.min(end + DEFAULT_AFTER_END));
         };
         let requested = parse_expiry(requested, now)?;
         if requested > latest {

@@ -16,9 +16,9 @@ use judging::verdicts::Verdict;
 use sandboxes::languages::Language;
 use uuid::Uuid;
 
-use supervision::jobs::{Job, Next, PassError, Schedule};
 use crate::runs::{RunDeadline, RunDraft};
 use crate::{Caller, Role, Service};
+use supervision::jobs::{Job, Next, PassError, Schedule};
 
 /// Languages that are cheap to judge and usually installed.
 const PREFERRED: [&str; 4] = ["c", "cpp", "python3", "bash"];

@@ -13,9 +13,9 @@ use judging::records::Aggregate;
 use store::retention::guard::ExpiringData;
 use store::{Store, StoreError};
 
-use supervision::jobs::{Job, Next, PassError, Schedule};
 use crate::commands::retrying;
 use crate::{Refusal, Service};
+use supervision::jobs::{Job, Next, PassError, Schedule};
 
 /// The first pass is at most this long after the start, for servers that restart often.
 const FIRST_PASS: Duration = Duration::from_secs(300);
@@ -44,7 +44,12 @@ pub struct MaintenanceJob {
 }
 
 impl MaintenanceJob {
-    pub fn new(service: Arc<Service>, settings: Settings, duty: LeaderDuty, cleaner: Cleaner) -> Self {
+    pub fn new(
+        service: Arc<Service>,
+        settings: Settings,
+        duty: LeaderDuty,
+        cleaner: Cleaner,
+    ) -> Self {
         Self {
             service,
             settings,
@@ -244,4 +249,3 @@ fn compact_if_worthwhile(store: &Store, due_bytes: u64) -> Result<u64, StoreErro
     }
     Ok(MIN_SPARSE_BYTES.max(store.bytes_on_disk() / 4 * 5))
 }
-

@@ -17,11 +17,11 @@ use judging::tenants::OPERATOR_TENANT;
 use serde::{Deserialize, Serialize};
 use store::records::Transaction;
 
-use supervision::jobs::{Job, Next, PassError, Schedule};
 use super::sources::members;
 use super::{HeldVersion, PendingVersion, ProblemError, UploadMode, VersionPrecondition, blocking};
 use crate::commands::retrying;
 use crate::{Caller, Refusal, Service};
+use supervision::jobs::{Job, Next, PassError, Schedule};
 
 /// No problem's id has a slash.
 pub(super) const DIRECTORIES: RecordType<DirectoryHistory, 1> =

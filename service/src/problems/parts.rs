@@ -2,12 +2,12 @@
 
 use std::sync::{Arc, Weak};
 
-use tokio::sync::Notify;
 use actors::contests::Registry;
 use actors::problems::ProblemLibrary;
 use judging::run_spec::MaxLimits;
 use sandboxes::languages::Catalogue;
 use store::records::Records;
+use tokio::sync::Notify;
 
 use super::statements::Conversions;
 use super::{ImportJobs, Uploading};

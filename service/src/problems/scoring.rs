@@ -4,16 +4,16 @@
 //! **Invariant**: every write stands for itself, and all gateways derive the same rules. The work
 //! therefore needs no leader, and is simply repeated after a crash.
 
-use std::sync::Arc;
 use std::collections::{BTreeSet, HashMap};
+use std::sync::Arc;
 use std::time::Duration;
 
 use actors::problems::{ScoringRuleWrites, UnknownVersionPolicy};
 use judging::ids::{ContentHash, ProblemId};
 
-use supervision::jobs::{Job, Next, PassError, Schedule};
 use super::{ProblemError, blocking};
 use crate::{Refusal, Service};
+use supervision::jobs::{Job, Next, PassError, Schedule};
 
 /// The interval of checks for new versions.
 const INTERVAL: Duration = Duration::from_secs(1);

@@ -1,18 +1,18 @@
 //! Keeps the files of uploaded versions in step with their records, and writes the records of
 //! versions that have none: those that a start finds on disk, as after a restore or a recovery.
 
-use std::sync::Arc;
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::{BoxFuture, Shared};
-use futures_util::FutureExt;
 use actors::problems::VersionRecord;
+use futures_util::FutureExt;
+use futures_util::future::{BoxFuture, Shared};
 use judging::records::Aggregate;
 
-use supervision::jobs::{Job, Next, PassError, Schedule};
 use super::blocking;
 use crate::{Refusal, Service};
+use supervision::jobs::{Job, Next, PassError, Schedule};
 
 /// The interval of checks for files that are no longer used.
 const INTERVAL: Duration = Duration::from_secs(2);

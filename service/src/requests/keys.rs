@@ -15,8 +15,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use store::records::{RecordError, Transaction};
 
+use super::KEY_LIFETIME;
 use super::Requests;
-use super::quota::DAY_MS;
 use crate::access::{Credentials, VerifiedCredentials, random};
 use crate::webhooks::SealingKey;
 use crate::{Caller, Refusal, Service};
@@ -93,7 +93,7 @@ impl IdempotencyKey {
     /// Returns the claim of an earlier request with this key, for 24 hours.
     pub fn earlier_claim(&self) -> Result<Option<Claim>, RecordError> {
         let claim = self.requests.records.get(&CLAIMS.key([&self.id]))?;
-        Ok(claim.filter(|it| self.requests.now().0 - it.at.0 < DAY_MS))
+        Ok(claim.filter(|it| self.requests.now().since(it.at) < KEY_LIFETIME))
     }
 
     /// Returns what a retry must match.

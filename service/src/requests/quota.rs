@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 
 use crate::{Caller, Role};
 
-pub(super) const DAY_MS: i64 = 86_400_000;
+const DAY_MS: i64 = 86_400_000;
 const OF_USER: Allowance = Allowance {
     keys: 10_000,
     bytes: 16 << 20,

@@ -30,7 +30,7 @@ const MAX_PROVISIONAL_BYTES: usize = PART_BYTES / 4 * 3;
 const WAIT: Duration = Duration::from_secs(3);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// How long after its commit a request may still be running.
-const RUNNING_MS: i64 = 20_000;
+const MAX_RUNNING_TIME: Duration = Duration::from_secs(20);
 const DELETIONS_AT_ONCE: usize = 256;
 
 /// A successful response.
@@ -54,7 +54,7 @@ impl IdempotencyKey {
         let records = &self.requests.records;
         let first = self.part(&claim.attempt, "0");
         let is_running = || -> Result<bool, Refusal> {
-            Ok(self.requests.now().0 - claim.at.0 < RUNNING_MS
+            Ok(self.requests.now().since(claim.at) < MAX_RUNNING_TIME
                 && records.store().record(REQUEST, &first.text)?.is_none())
         };
         let deadline = Instant::now() + WAIT;

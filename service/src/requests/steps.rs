@@ -9,8 +9,8 @@ use judging::records::{REQUEST, RecordType};
 use serde::{Deserialize, Serialize};
 use store::records::{Records, Transaction};
 
+use super::KEY_LIFETIME;
 use super::keys::{aggregate_of, refusal};
-use super::quota::DAY_MS;
 use crate::Refusal;
 
 const STEPS: RecordType<Done, 1> = RecordType::new(REQUEST, "step/{hash of key and name}");
@@ -49,7 +49,7 @@ impl RequestStep {
         let earlier = records.get(&STEPS.key([&id]))?;
         Ok(Self {
             id: Some(id),
-            earlier: earlier.filter(|it| tx.now().0 - it.at.0 < DAY_MS),
+            earlier: earlier.filter(|it| tx.now().since(it.at) < KEY_LIFETIME),
         })
     }
 

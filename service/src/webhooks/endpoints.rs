@@ -74,7 +74,7 @@ pub(super) fn requested_pause<B>(response: &Response<B>) -> Option<Duration> {
         let now = header("date")
             .and_then(parse_http_date)
             .unwrap_or_else(times::now);
-        let millis = u64::try_from(parse_http_date(text)?.0 - now.0).ok()?;
+        let millis = u64::try_from(parse_http_date(text)?.millis_since(now)).ok()?;
         Some(Duration::from_millis(millis))
     });
     let is_overloaded = matches!(response.status().as_u16(), 429 | 502 | 504);

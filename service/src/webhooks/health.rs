@@ -2,6 +2,7 @@
 //! `tracking.rs` writes, so every gateway gives the same answer.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use judging::ids::{SubmissionId, Timestamp};
 use serde::{Deserialize, Serialize};
@@ -14,7 +15,7 @@ use crate::views::times;
 use crate::{Caller, Refusal, Scope};
 
 /// How long a receiver of per-request webhooks is listed after its last attempt.
-const CALLBACK_LIFETIME_MS: i64 = 30 * 86_400_000;
+const CALLBACK_LIFETIME: Duration = Duration::from_hours(30 * 24);
 
 /// The health of a tenant's receivers.
 #[derive(Default, Serialize, Deserialize)]
@@ -84,7 +85,7 @@ impl ReceiverHealth {
 
     /// Whether a receiver of per-request webhooks is still worth listing.
     pub(super) fn is_recent(&self, now: Timestamp) -> bool {
-        let is_recent = |at: Timestamp| now.0 - at.0 < CALLBACK_LIFETIME_MS;
+        let is_recent = |at: Timestamp| now.since(at) < CALLBACK_LIFETIME;
         self.pending > 0 || self.last_attempt_at().is_some_and(is_recent)
     }
 }

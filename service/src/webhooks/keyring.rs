@@ -12,11 +12,11 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use supervision::jobs::{Job, Next, PassError, Schedule};
 use super::Webhooks;
 use super::records::SHARED_KEYS;
 use super::sealing::Key;
 use crate::{Refusal, Service};
+use supervision::jobs::{Job, Next, PassError, Schedule};
 
 const SHARING_INTERVAL: Duration = Duration::from_secs(1);
 

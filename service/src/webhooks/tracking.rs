@@ -16,17 +16,17 @@ use parking_lot::Mutex;
 use store::records::Records;
 use tokio::sync::Notify;
 
-use supervision::jobs::{Job, Next, PassError, Schedule};
 use super::Webhooks;
 use super::health::{FailedAttempt, ReceiverHealth, TenantHealth};
 use super::records::RECEIVER_HEALTH;
 use super::sending::Letter;
 use crate::{Refusal, Service};
+use supervision::jobs::{Job, Next, PassError, Schedule};
 
 /// The least interval between two writes of a tenant's record.
 const WRITE_INTERVAL: Duration = Duration::from_secs(2);
 /// The least interval between two failures of one receiver in the log.
-const LOG_INTERVAL_MS: i64 = 60_000;
+const LOG_INTERVAL: Duration = Duration::from_mins(1);
 /// The most receivers of per-request webhooks that are stored for a tenant. With the next two
 /// limits, it keeps the record within the size of one.
 const MAX_CALLBACKS: usize = 32;
@@ -203,7 +203,7 @@ impl ReceiverState {
         let is_news = self.logged_message.as_ref() != Some(&attempt.message);
         let is_due = self
             .logged_at
-            .is_none_or(|at| attempt.at.0 - at.0 >= LOG_INTERVAL_MS);
+            .is_none_or(|at| attempt.at.since(at) >= LOG_INTERVAL);
         if is_news && is_due {
             self.logged_at = Some(attempt.at);
             self.logged_message = Some(attempt.message.clone());
@@ -313,7 +313,9 @@ impl Job for WebhookHealthJob {
             return Ok(Next::WhenWorkArrives);
         }
         if let Err(error) = webhooks.store_health(&tracker, &unsaved).await {
-            unsaved.iter().for_each(|tenant| tracker.mark_unsaved(tenant));
+            unsaved
+                .iter()
+                .for_each(|tenant| tracker.mark_unsaved(tenant));
             return Err(error.into());
         }
         Ok(Next::WhenWorkArrives)

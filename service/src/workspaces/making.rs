@@ -140,7 +140,7 @@ impl Workspaces {
             options.prompt.is_some()
                 && it.title == title
                 && it.tenant == caller.tenant
-                && now.0 - it.created_at.0 < 3_600_000
+                && now.since(it.created_at) < Duration::from_hours(1)
         };
         let preferred = self
             .directory

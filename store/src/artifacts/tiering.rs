@@ -6,10 +6,10 @@
 
 use std::time::{Duration, Instant};
 
-use supervision::jobs::{Job, Next, PassError, Schedule};
 use super::uploading::Cursor;
-use supervision::format_error_chain;
 use crate::{Store, StoreError};
+use supervision::format_error_chain;
+use supervision::jobs::{Job, Next, PassError, Schedule};
 
 /// The pause between two rounds, unless more work is waiting.
 const ROUND_INTERVAL: Duration = Duration::from_secs(1);

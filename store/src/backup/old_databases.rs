@@ -11,10 +11,10 @@ use super::installing::{SET_ASIDE, entry_names, is_of_database};
 use super::progress::Progress;
 use crate::StoreError;
 use crate::database::checkpoint::Checkpoint;
-use supervision::format_error_chain;
 use crate::recovery::audit;
 use crate::recovery::offline::OfflineDatabase;
 use crate::schema::layouts::add_to_digest;
+use supervision::format_error_chain;
 
 /// Data that was set aside can contain a database that a gateway had set aside.
 const MAX_DEPTH: usize = 3;

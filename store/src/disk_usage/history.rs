@@ -42,7 +42,7 @@ impl History {
 
     /// Returns whether the history has changed.
     fn add(&mut self, new: Sample) -> bool {
-        let age_ms = |sample: &Sample| new.at.0.saturating_sub(sample.at.0);
+        let age_ms = |sample: &Sample| new.at.millis_since(sample.at);
         if self
             .0
             .last()
@@ -59,7 +59,7 @@ impl History {
     /// Less than a day says little, because a server prepares its toolchains and problems first.
     fn daily_growth_until(&self, last: Sample) -> Option<i64> {
         let first = self.0.first()?;
-        let span_ms = last.at.0.saturating_sub(first.at.0);
+        let span_ms = last.at.millis_since(first.at);
         if span_ms < DAY_MS {
             return None;
         }

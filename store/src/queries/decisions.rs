@@ -5,8 +5,8 @@ use judging::ids::{ContestId, ProblemId, Timestamp};
 use judging::records::{DECISION, RecordType};
 use judging::submissions::Submission;
 
-use supervision::format_error_chain;
 use crate::{Store, StoreError};
+use supervision::format_error_chain;
 
 impl Store {
     /// Returns the penalties or the pauses of a contest, including those that were undone.

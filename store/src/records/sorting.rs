@@ -1,12 +1,12 @@
 //! Keeps the order of lists whose records are stored in another one. A list is read whole at its
 //! first use, and then follows the store's journal.
 
-use std::num::NonZeroUsize;
 use std::collections::BTreeSet;
+use std::num::NonZeroUsize;
 use std::sync::Arc;
 
-use lru::LruCache;
 use judging::records::TypedKeyPrefix;
+use lru::LruCache;
 use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
 
@@ -62,7 +62,9 @@ impl<K: Clone + Ord> SortedKeys<K> {
             list.sort();
             Arc::new(list)
         };
-        self.0.lock().put(prefix.text.clone(), (count, Arc::clone(&sorted)));
+        self.0
+            .lock()
+            .put(prefix.text.clone(), (count, Arc::clone(&sorted)));
         Ok(sorted)
     }
 }

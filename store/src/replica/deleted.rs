@@ -5,6 +5,8 @@
 //! the newest expired submission of each tenant and contest. That time cannot tell a deleted
 //! submission from one that the replica never had, so it decides about no attempt.
 
+use std::time::Duration;
+
 use judging::events::Event;
 use judging::ids::Timestamp;
 use judging::submissions::Submission;
@@ -16,7 +18,7 @@ use crate::{AttemptGroup, AttemptTally, Store, StoreError};
 
 /// How long the rows of repetitions and deleted submissions are kept. It is far longer than a
 /// repeated submission's job can wait in a queue.
-pub const KEEP_REPETITIONS_MS: i64 = 30 * 86_400_000;
+pub const KEEP_REPETITIONS: Duration = Duration::from_hours(30 * 24);
 
 /// `meta/expired/<owner><contest>`: the submissions that share a retention period.
 fn expired_key(submission: &Submission) -> Vec<u8> {
@@ -135,7 +137,7 @@ impl Store {
         self.read_ledger(|ledger| {
             let tally = ledger.tally_of(submission)?;
             let is_taken_as_counted = tally.is_some_and(|tally| tally.includes(&attempt));
-            let outlives_row = received_at.0 < ledger.now.0 - KEEP_REPETITIONS_MS;
+            let outlives_row = received_at < ledger.now - KEEP_REPETITIONS;
             let may_be_forgotten =
                 may_be_from_log && outlives_row && ledger.has_expired(submission)?;
             Ok(is_taken_as_counted || may_be_forgotten)

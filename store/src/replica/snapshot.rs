@@ -21,10 +21,10 @@ use tokio::sync::oneshot;
 use self::parts::{Part, invalid, read_array};
 use crate::database::Database;
 use crate::database::checkpoint::Checkpoint;
-use supervision::format_error_chain;
 use crate::event_log::LogError;
 use crate::writer::requests::{Request, SnapshotReply};
 use crate::{DatabaseLoader, ExportSink, Shared, Store, StoreError};
+use supervision::format_error_chain;
 
 const TICK_INTERVAL: Duration = Duration::from_millis(50);
 

@@ -102,7 +102,7 @@ impl RetentionGuard {
             return Vec::new();
         }
         let now = self.clock.now();
-        let days = Duration::from_millis(now.0.abs_diff(expected.0)).as_secs() / DAY_SECONDS;
+        let days = now.abs_diff(expected).as_secs() / DAY_SECONDS;
         vec![format!(
             "the clock shows {}, which is {days} days later than expected: it is wrong, or the server was off that long",
             format_time(now)

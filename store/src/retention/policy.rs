@@ -99,10 +99,7 @@ impl Period {
     pub fn cutoff(self, now: Timestamp) -> Timestamp {
         match self {
             Self::Forever => BEGINNING,
-            Self::Limited(span) => {
-                let millis = i64::try_from(span.0.as_millis()).unwrap_or(i64::MAX);
-                Timestamp(now.0.saturating_sub(millis))
-            }
+            Self::Limited(span) => now - span.0,
         }
     }
 }

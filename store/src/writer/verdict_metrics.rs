@@ -27,7 +27,7 @@ pub(crate) fn record(database: &Database, events: &[Arc<Sequenced>]) {
             metrics::counter!("gavel_verdicts_total", "verdict" => report.verdict.code())
                 .increment(1);
         }
-        let millis = report.ended_at.0.saturating_sub(report.started_at.0).max(0);
-        metrics::histogram!("gavel_judging_seconds").record(millis as f64 / 1000.0);
+        let took = report.ended_at.since(report.started_at);
+        metrics::histogram!("gavel_judging_seconds").record(took);
     }
 }

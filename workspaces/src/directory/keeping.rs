@@ -8,10 +8,10 @@ use futures_util::future::join_all;
 use store::records::RecordError;
 use uuid::Uuid;
 
-use supervision::jobs::{Job, Next, PassError, Schedule};
 use super::{HostOrderError, WORKSPACES, WorkspaceDirectory};
 use crate::link::HostOrder;
-use crate::state::{Reason, Workspace, after, until};
+use crate::state::{Reason, Workspace, until};
+use supervision::jobs::{Job, Next, PassError, Schedule};
 
 /// The revision of a final state that a gateway set because the host no longer reports the
 /// workspace.
@@ -162,11 +162,8 @@ impl WorkspaceDirectory {
                 .map(|it| (it.now.borrow().clone(), it.unheard)),
         );
         let why = |(it, unheard): (Workspace, Option<Instant>)| {
-            let is_overdue = until(after(
-                it.status.expires_at.unwrap_or(it.head.created_at),
-                20 * SWEEP_INTERVAL,
-            ))
-            .is_zero();
+            let end = it.status.expires_at.unwrap_or(it.head.created_at);
+            let is_overdue = until(end + 20 * SWEEP_INTERVAL).is_zero();
             let has_time = it.status.expires_at.is_some_and(|at| !until(at).is_zero());
             match self.link(&it.head) {
                 Some(link) if link.greeting().boot != it.head.boot && !it.status.saved => {

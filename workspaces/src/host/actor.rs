@@ -14,7 +14,7 @@ use super::life::Life;
 use super::running::Running;
 use super::{Shared, group, saving};
 use crate::link::{Refused, StartOptions};
-use crate::state::{Reason, Workspace, WorkspaceHead, after, until};
+use crate::state::{Reason, Workspace, WorkspaceHead, until};
 
 /// Orders are handled immediately, so a small mailbox is enough.
 const MAILBOX: usize = 32;
@@ -58,7 +58,7 @@ impl Workspaces {
             it.status
                 .borrow()
                 .ended_at
-                .is_none_or(|at| !until(after(at, LINGERS)).is_zero())
+                .is_none_or(|at| !until(at + LINGERS).is_zero())
         });
         shared.generated.sweep();
         shared.sweep_recordings(None);

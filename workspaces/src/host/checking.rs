@@ -14,7 +14,7 @@ use super::failure::Failure;
 use super::life::{End, Life};
 use super::throttling::{Stopwatch, within};
 use crate::profiles::BUILD_SCRIPT;
-use crate::state::{Check, Reason, after};
+use crate::state::{Check, Reason};
 
 const CHECK_SCRIPT: &str = include_str!("check.sh");
 /// The terminal may deliver a bell this long after its program has exited.
@@ -52,7 +52,7 @@ impl Life {
             running.change(|it| it.check = Some(Check::Untested));
             return Ok(end);
         }
-        running.change(|it| it.expires_at = Some(after(wall_now(), self.ttl)));
+        running.change(|it| it.expires_at = Some(wall_now() + self.ttl));
         let checked = within(
             &sandbox.sandbox,
             self.ttl,

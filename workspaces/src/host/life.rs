@@ -22,7 +22,7 @@ use super::throttling::{MAX_WITHHELD, SAMPLE_INTERVAL, Stopwatch};
 use super::{Shared, cache};
 use crate::egress_proxy::EgressProxy;
 use crate::profiles::Finish;
-use crate::state::{Reason, State, after, until};
+use crate::state::{Reason, State, until};
 
 /// The total time allowed for queueing, creating the sandbox and cloning the repository.
 const START_WITHIN: Duration = Duration::from_secs(900);
@@ -164,7 +164,7 @@ impl Life {
             it.has_files = true;
             it.withheld = head.job.map(|_| Duration::ZERO);
             it.started_at.get_or_insert(now);
-            it.expires_at.get_or_insert(after(now, self.ttl));
+            it.expires_at.get_or_insert(now + self.ttl);
         });
         self.running.measure_throttling(false);
         if !head.is_app {
@@ -248,7 +248,7 @@ impl Life {
     /// moves only when it is near.
     fn credit(&self, withheld: Duration) {
         let status = self.running.status.borrow();
-        let end = status.started_at.map(|at| after(at, self.ttl + withheld));
+        let end = status.started_at.map(|at| at + (self.ttl + withheld));
         let is_near = status.expires_at.is_some_and(|at| until(at) < TICK);
         let moves = is_near && end > status.expires_at;
         let has_grown = withheld >= status.withheld.unwrap_or_default() + TICK;

@@ -36,9 +36,7 @@ impl Host {
 impl Shared {
     /// Starts to delete the recordings beyond the size limit, and those from before a time.
     pub(super) fn sweep_recordings(self: &Arc<Self>, before: Option<Timestamp>) {
-        let age = |at: Timestamp| {
-            Duration::from_millis(u64::try_from(wall_now().0.saturating_sub(at.0)).unwrap_or(0))
-        };
+        let age = |at| wall_now().since(at);
         let keep = before.map_or(Duration::MAX, age).max(self.config.keep);
         let shared = Arc::clone(self);
         tokio::task::spawn_blocking(move || {

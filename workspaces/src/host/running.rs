@@ -18,7 +18,7 @@ use super::throttling::within;
 use crate::link::StartOptions;
 use crate::metered::{Meter, Metered};
 use crate::profiles::Profile;
-use crate::state::{Reason, State, Status, Workspace, WorkspaceHead, after, sanitize_and_truncate};
+use crate::state::{Reason, State, Status, Workspace, WorkspaceHead, sanitize_and_truncate};
 use crate::terminal::Terminal;
 
 /// The number of refused hosts to report.
@@ -144,7 +144,7 @@ impl Running {
             status.expires_at = status
                 .expires_at
                 .zip(status.started_at)
-                .map(|(end, start)| after(end, by).min(after(start, self.profile.max_ttl.0)))
+                .map(|(end, start)| (end + by).min(start + self.profile.max_ttl.0))
         });
         self.save_status().await;
         self.whole()

@@ -100,8 +100,7 @@ impl AdmissionGate {
         charge: &TokenCharge,
     ) {
         let holder = Mark::of(tenant).and(charge.key.as_ref().unwrap_or(user).as_str());
-        let age = self.clock.now().0.saturating_sub(charge.at.0);
-        let age = Duration::from_millis(age.try_into().unwrap_or(0));
+        let age = self.clock.now().since(charge.at);
         let now = self.clock.monotonic();
         // A replay has tokens from before this process started, which were refilled since.
         let refill = Duration::from_micros(charge.refill_micros.into())

@@ -4,6 +4,7 @@
 use std::cmp::Reverse;
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
+use std::time::Duration;
 use std::time::Instant;
 
 use contests::scoreboards::View;
@@ -17,9 +18,9 @@ use crate::contests::{Contests, KeepTeamsLoaded};
 use crate::scoreboard::board::Board;
 
 /// How long after its end a contest's board stays in memory.
-const RECENT_MS: i64 = 86_400_000;
+const RECENT_FOR: Duration = Duration::from_hours(24);
 /// How long the board of an older contest is kept after it was last read.
-const IDLE_MS: i64 = 600_000;
+const IDLE_TIMEOUT: Duration = Duration::from_mins(10);
 /// The most boards of older contests without subscribers.
 const MAX_IDLE: usize = 16;
 
@@ -143,7 +144,7 @@ impl State {
 
     /// Drops the boards of old contests that are not in use.
     pub(super) fn evict(&mut self, now: Timestamp) {
-        let is_old = |it: &Arc<Contest>| it.phase(Timestamp(now.0 - RECENT_MS)) == Phase::Over;
+        let is_old = |it: &Arc<Contest>| it.phase(now - RECENT_FOR) == Phase::Over;
         let is_idle = |(id, slot): &(&ContestId, &Slot)| {
             self.contests.get(id).is_some_and(is_old)
                 && Arc::strong_count(&slot.shared) == 1
@@ -156,7 +157,7 @@ impl State {
         let idle = self.slots.iter().filter(is_idle);
         let mut idle = Vec::from_iter(idle.map(|(id, it)| (Reverse(it.read_at), id.clone())));
         idle.sort_unstable();
-        let kept = idle.partition_point(|(Reverse(at), _)| now.0 - at.0 < IDLE_MS);
+        let kept = idle.partition_point(|(Reverse(at), _)| now.since(*at) < IDLE_TIMEOUT);
         for (_, id) in &idle[kept.min(MAX_IDLE)..] {
             self.close(id);
         }

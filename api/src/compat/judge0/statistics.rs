@@ -2,6 +2,7 @@
 //! cached for ten minutes, as in Judge0.
 
 use std::collections::{BTreeMap, HashMap};
+use std::time::Duration;
 
 use actix_web::HttpResponse;
 use gavel_service::Scope;
@@ -15,7 +16,7 @@ use super::languages::Language;
 use super::statuses::Status;
 use super::{Call, CompatResult, Failure, refused};
 
-const KEPT_MS: i64 = 600_000;
+const KEPT_FOR: Duration = Duration::from_mins(10);
 const DAY_MS: i64 = 86_400_000;
 
 /// The cached response for each caller, with its creation time. The lock allows one computation at
@@ -29,7 +30,7 @@ pub(super) async fn read(call: Call) -> CompatResult {
     caller.require_scope(Scope::Read).map_err(refused)?;
     let key = format!("{} {} {:?}", caller.tenant, caller.user, caller.rights.role);
     let now = times::now();
-    kept.retain(|_, (at, _)| now.0 - at.0 < KEPT_MS);
+    kept.retain(|_, (at, _)| now.since(*at) < KEPT_FOR);
     let must_refresh = call.params.flag("invalidate_cache") == Some(true)
         && caller.require_scope(Scope::Admin).is_ok();
     if must_refresh || !kept.contains_key(&key) {
@@ -60,7 +61,7 @@ async fn counted(call: &Call, now: Timestamp) -> Result<Value, Failure> {
     let on = |ago| json!(days.get(&ago).unwrap_or(&0));
     let month = Map::from_iter((1..=30).map(|ago| {
         (
-            format!("{:.10}", times::iso(Timestamp(now.0 - ago * DAY_MS))),
+            format!("{:.10}", times::iso(now.plus_millis(-ago * DAY_MS))),
             on(ago),
         )
     }));
@@ -74,7 +75,7 @@ async fn counted(call: &Call, now: Timestamp) -> Result<Value, Failure> {
         .store_and_admission_status(&call.caller)
         .map_or(0, |(store, _)| store.bytes_on_disk);
     Ok(json!({
-        "created_at": times::iso(now), "cached_until": times::iso(Timestamp(now.0 + KEPT_MS)),
+        "created_at": times::iso(now), "cached_until": times::iso(now + KEPT_FOR),
         "submissions": {"total": days.values().sum::<u64>(), "today": on(0), "last_30_days": month},
         "languages": Value::from_iter(languages), "statuses": Value::from_iter(statuses),
         "database": {"size_pretty": format!("{} kB", bytes / 1024), "size_in_bytes": bytes},

@@ -20,7 +20,7 @@ use crate::transfer::TransferError;
 const BUCKET_USER: RecordType<String, 0> = RecordType::new(CLUSTER, "bucket-user");
 
 /// How long a deleted version stays. It is far longer than an upload, or the skew between clocks.
-const GRACE_MS: i64 = 24 * 3_600_000;
+const GRACE_PERIOD: Duration = Duration::from_hours(24);
 const INTERVAL: Duration = Duration::from_hours(1);
 const FIRST_RETRY: Duration = Duration::from_secs(2);
 
@@ -73,7 +73,7 @@ impl PackageBucket {
     /// # Errors
     /// The first failure. It does not stop the work on other problems.
     pub fn sweep(&self, versions: &Inventory, now: Timestamp) -> Result<(), TransferError> {
-        let cutoff = Timestamp(now.0.saturating_sub(GRACE_MS));
+        let cutoff = now - GRACE_PERIOD;
         let stored = HashSet::<String>::from_iter(self.bucket.directories_in(&self.root)?);
         let mut result = Ok(());
         for id in versions

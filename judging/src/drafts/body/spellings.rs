@@ -85,7 +85,10 @@ mod tests {
             let mut fields = JsonFieldReader::of(body.clone(), interface)?;
             Ok::<_, DraftError>((read(&mut fields)?, fields.unread_fields()?))
         };
-        let general = [("entry_point", "entryPoint"), ("samples_only", "samplesOnly")];
+        let general = [
+            ("entry_point", "entryPoint"),
+            ("samples_only", "samplesOnly"),
+        ];
         let all = spellings.iter().chain(&general);
         for (other, field) in all.filter(|(_, field)| body.get(field).is_some()) {
             for interface in [Interface::Http, Interface::RabbitMq] {

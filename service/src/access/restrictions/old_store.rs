@@ -1,6 +1,7 @@
 //! What the commands know about a replaced store: its records that differ from the current ones.
 
 use std::collections::{BTreeMap, HashSet};
+use std::time::Duration;
 
 use judging::ids::Timestamp;
 use judging::records::{ERASURE, PACKAGE, RecordSet, SITE};
@@ -13,7 +14,7 @@ use crate::access::records::SITE_STATE;
 /// Records per read.
 const CHUNK: usize = 256;
 /// How long a gateway may go on reading the stream before it notices that it differs.
-const UNNOTICED_MS: i64 = 60_000;
+const UNNOTICED_FOR: Duration = Duration::from_mins(1);
 
 /// The comparison of a replaced store with the current one.
 pub(crate) struct OldStore {
@@ -116,7 +117,7 @@ impl OldStore {
     /// Whether an erasure was decided after the fork. It has then missed the history's questions,
     /// even if the history has its commit. A backup that has the commit has missed nothing.
     pub(super) fn is_erasure_after_fork(&self, record: &RecordSet) -> bool {
-        let latest_fork = Timestamp(record.written_at().0.saturating_add(UNNOTICED_MS));
+        let latest_fork = record.written_at() + UNNOTICED_FOR;
         record.kind == ERASURE && !self.is_restore && Some(latest_fork) > self.read_at
     }
 

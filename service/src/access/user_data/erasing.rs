@@ -31,7 +31,7 @@ const WAIT: Duration = Duration::from_secs(5);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The longest time from the decision to erase an account to its commit.
-pub(super) const COMMIT_MS: i64 = 10_000;
+pub(super) const COMMIT_TIME: Duration = Duration::from_secs(10);
 
 /// The erasures that lack their second commit, by the keys of their records.
 pub(super) const FOLLOW_UPS: RecordType<FollowUp, 1> = RecordType::new(RETENTION, "~erasing/{key}");
@@ -227,9 +227,9 @@ impl Service {
     fn erased_text_deadline(&self) -> Timestamp {
         let stream = self.users.stream.as_ref();
         let in_stream = stream.map_or(Duration::ZERO, StreamLog::retention_deadline);
-        let in_stream_ms = i64::try_from(in_stream.as_millis()).unwrap_or(i64::MAX);
-        let longest_ms = in_stream_ms.max(ERASED_TEXT_DEADLINE_MS);
-        Timestamp(self.now().0.saturating_add(longest_ms))
+        let now = self.now();
+        now.plus_millis(ERASED_TEXT_DEADLINE_MS)
+            .max(now + in_stream)
     }
 
     /// Makes the second commit of an erasure, unless that has happened. It covers what the account
@@ -253,9 +253,7 @@ impl Service {
             return Ok(());
         };
         let until = match account {
-            Some(_) => self
-                .now()
-                .clamp(at, Timestamp(at.0.saturating_add(COMMIT_MS))),
+            Some(_) => self.now().clamp(at, at + COMMIT_TIME),
             None => at,
         };
         let person = Person {

@@ -15,10 +15,10 @@ use judging::erasures::Erasure;
 use store::{CleanupStep, ErasureStage};
 use tokio::time::Instant;
 
-use supervision::jobs::{Job, Next, PassError, Schedule};
-use super::erasing::{COMMIT_MS, Extent, FOLLOW_UPS};
-use crate::commands::retrying;
+use super::erasing::{COMMIT_TIME, Extent, FOLLOW_UPS};
 use crate::Service;
+use crate::commands::retrying;
+use supervision::jobs::{Job, Next, PassError, Schedule};
 
 const INTERVAL: Duration = Duration::from_millis(250);
 /// A round empties the compile cache, and some clients withdraw every run.
@@ -87,7 +87,7 @@ impl Service {
         self.access().wait_for_cluster_changes().await?;
         for (record_key, due) in records.all_with_prefix(&follow_ups)? {
             // In a cluster, the gateway that has the request goes first.
-            if !self.is_replica() || self.now().0 - due.at.0 > COMMIT_MS {
+            if !self.is_replica() || self.now().since(due.at) > COMMIT_TIME {
                 let key = &record_key[follow_ups.text.len()..];
                 retrying(|| self.follow_up_erasure(key, Extent::UntilTime)).await?;
             }
@@ -194,7 +194,10 @@ impl Service {
     }
 }
 
-async fn delete_programs(programs: &Arc<CompiledProgramEraser>, round: i64) -> Result<(), PassError> {
+async fn delete_programs(
+    programs: &Arc<CompiledProgramEraser>,
+    round: i64,
+) -> Result<(), PassError> {
     let deleted = programs.erase_for_round(round).await;
     deleted.map_err(|error| PassError::in_step("delete compiled programs", &error))
 }

@@ -53,7 +53,7 @@ impl Person {
         let mut notices = vec![notice(&self.owner.name, received_until)];
         if data.is_partly_adopted {
             // The operator's webhooks and feeds have had the verdicts without a tenant.
-            let last_adopted_at = Timestamp(self.owner.unnamed.end.0.saturating_sub(1));
+            let last_adopted_at = self.owner.unnamed.end.plus_millis(-1);
             notices.push(notice(OPERATOR_TENANT, last_adopted_at));
         }
         notices

@@ -11,7 +11,6 @@ use judging::ids::{ProblemId, UserId};
 use judging::records::Aggregate;
 use judging::tenants::OPERATOR_TENANT;
 
-use supervision::jobs::{Job, Next, PassError, Schedule};
 use super::erasing::Extent;
 use super::notices::ErasedData;
 use super::{Owner, Person};
@@ -21,6 +20,7 @@ use crate::commands::retrying;
 use crate::operations::audit::{self, Subject};
 use crate::problems::Force;
 use crate::{Caller, Refusal, Scope, Service};
+use supervision::jobs::{Job, Next, PassError, Schedule};
 
 const INTERVAL: Duration = Duration::from_secs(1);
 /// Users per commit.

@@ -99,7 +99,7 @@ impl Service {
                 warnings.extend(check_earlier(&answer.earlier, body.known_answers)?);
                 // The time identifies an answer, and the clocks of gateways differ.
                 if let Some(last) = &found.answer {
-                    answer.at = answer.at.max(Timestamp(last.at.0 + 1));
+                    answer.at = answer.at.max(last.at.plus_millis(1));
                 }
                 let to = if body.public { "everybody" } else { "the team" };
                 let team = found.first.team.as_ref().map_or("", TeamId::as_str);

@@ -1,15 +1,15 @@
 //! Finds the clarifications of one team, the public ones and the unanswered ones without reading
 //! the others. A contest's index is built at its first use, and then follows the store's journal.
 
-use std::num::NonZeroUsize;
 use std::cmp::Reverse;
+use std::num::NonZeroUsize;
 use std::sync::Arc;
 
-use lru::LruCache;
 use contests::SharedMap;
 use contests::records::split_key;
 use judging::ids::{ContestId, TeamId};
 use judging::records::CLARIFICATION;
+use lru::LruCache;
 use parking_lot::Mutex;
 
 use super::Clarification;

@@ -1,5 +1,7 @@
 //! Sets the start or the thaw of a contest, under the rules of the Contest API.
 
+use std::time::Duration;
+
 use contests::contest_api::Version;
 use contests::{Phase, Schedule, contest_api};
 use judging::ids::{ContestId, Timestamp};
@@ -13,7 +15,7 @@ use crate::contests::views::ContestForm;
 use crate::{Caller, Refusal, Service};
 
 /// A start that is closer than this can neither be set nor changed.
-const NOTICE_MS: i64 = 30_000;
+const MIN_NOTICE: Duration = Duration::from_secs(30);
 
 /// The body of `PATCH contests/ID`.
 #[derive(Deserialize)]
@@ -74,7 +76,7 @@ impl Service {
 fn set_start(schedule: &mut Schedule, start: Timestamp, now: Timestamp) -> Result<(), Refusal> {
     check_not_starting(schedule, now)?;
     forbid_if(
-        start.0 < now.0 + NOTICE_MS,
+        start < now + MIN_NOTICE,
         "the start must be at least 30 seconds from now",
     )?;
     schedule.start_at(start);
@@ -87,7 +89,7 @@ fn hold(schedule: &mut Schedule, remaining: Option<&str>, now: Timestamp) -> Res
         let invalid = || Refusal::invalid("countdown_pause_time must be like 0:05:00");
         let remaining = parse_reltime(text).and_then(|it| i64::try_from(it.as_millis()).ok());
         // With no time left, the contest would have started.
-        schedule.start_at(Timestamp(now.0 + remaining.ok_or_else(invalid)?.max(1)));
+        schedule.start_at(now.plus_millis(remaining.ok_or_else(invalid)?.max(1)));
     }
     schedule.paused_at.get_or_insert(now);
     Ok(())
@@ -105,7 +107,7 @@ fn set_thaw(schedule: &mut Schedule, thaw: Timestamp, now: Timestamp) -> Result<
 }
 
 fn check_not_starting(schedule: &Schedule, now: Timestamp) -> Result<(), Refusal> {
-    let is_late = schedule.phase(Timestamp(now.0 + NOTICE_MS)) != Phase::Before;
+    let is_late = schedule.phase(now + MIN_NOTICE) != Phase::Before;
     forbid_if(
         is_late,
         "the contest has started, or starts within 30 seconds",

@@ -16,7 +16,6 @@ use judging::definitions::Editor;
 use judging::packages::{self, AllowedDeviations};
 use judging::records::Aggregate;
 
-use supervision::jobs::{Job, Next, PassError, Schedule};
 use super::ImportJob;
 use super::status::JobRecord;
 use crate::commands::retrying;
@@ -26,6 +25,7 @@ use crate::problems::{
     VersionPrecondition, VersionSource, blocking,
 };
 use crate::{Caller, Refusal, Role, Service};
+use supervision::jobs::{Job, Next, PassError, Schedule};
 
 /// How often a job records its progress and looks for a cancellation.
 const INTERVAL: Duration = Duration::from_millis(500);
@@ -332,7 +332,7 @@ impl ImportRunner {
         // Jobs are read first, because a job ends its record before it goes.
         let jobs = imports.jobs();
         for mut record in self.service.job_records(None).await? {
-            let age = Duration::from_millis(self.service.now().0.abs_diff(record.created_at.0));
+            let age = self.service.now().abs_diff(record.created_at);
             let is_own = record.is_open() && record.gateway == imports.gateway;
             if is_own && age > SWEEP_INTERVAL && jobs.iter().all(|it| it.id() != record.id) {
                 record.fail(&ProblemError::ImportLost("its files are gone".to_owned()).into());

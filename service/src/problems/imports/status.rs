@@ -275,7 +275,7 @@ impl Service {
     /// Returns why a job must stop, if it was cancelled or has expired.
     pub(super) fn stop_reason(&self, record: &JobRecord) -> Result<Option<ProblemError>, Refusal> {
         let cancelled = self.problems.records.get(&record.cancellation_key())?;
-        let has_expired = self.now().0 - record.created_at.0 > MAX_HOURS * 3_600_000;
+        let has_expired = self.now().millis_since(record.created_at) > MAX_HOURS * 3_600_000;
         let expired =
             || ProblemError::ImportLost(format!("it did not end within {MAX_HOURS} hours"));
         Ok(cancelled
