@@ -26,5 +26,5 @@ fn main() -> io::Result<()> {
 fn download(header: &Path) -> io::Result<()> {
     let output = Command::new("../deploy/testlib").arg(header).output()?;
     let failure = || io::Error::other(String::from_utf8_lossy(&output.stderr).replace('\n', " "));
-    output.status.success().then_some(()).ok_or_else(failure)
+    output.status.success().ok_or_else(failure)
 }

@@ -31,7 +31,7 @@ const TRIES: u32 = 3;
 /// The delays before an incomplete self-test is retried in the background.
 const BACKOFF: ExponentialBuilder = ExponentialBuilder::new()
     .with_min_delay(Duration::from_secs(5))
-    .with_max_delay(Duration::from_secs(600))
+    .with_max_delay(Duration::from_mins(10))
     .without_max_times();
 
 /// How often the files of all toolchains are checked for changes. A judgement also checks its own

@@ -56,7 +56,7 @@ const MAILBOX: usize = 256;
 
 /// The timeout for creating a sandbox. Every backend has shorter timeouts for its own steps, so
 /// this one only catches a hang.
-const PREPARE_WITHIN: Duration = Duration::from_secs(300);
+const PREPARE_WITHIN: Duration = Duration::from_mins(5);
 
 /// The resource limits for runs in a pool.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,5 +1,6 @@
 //! Tests authentication on the cluster listener, and transfers with the judgehost's client.
 
+use std::assert_matches;
 use std::fs::File;
 use std::net::SocketAddr;
 use std::path::Path;
@@ -239,7 +240,7 @@ async fn members_can_fetch_packages_artifacts_and_snapshots() {
     assert!(snapshot.windows(source.len()).any(|it| it == source));
     let other = ContentHash::of(b"another");
     let nowhere = transfer.package(&signpost.id, other).await.unwrap_err();
-    assert!(matches!(nowhere, TransferError::NotFound(_)), "{nowhere:?}");
+    assert_matches!(nowhere, TransferError::NotFound(_));
     drop(transfer);
 
     let stranger = fixture.transfer(server.address, secret("another-secret-of-letters"));

@@ -12,7 +12,7 @@ use super::http_load::{Connection, get, post_with};
 use super::ws_load::Socket;
 
 /// The timeout for a verdict.
-const VERDICT_TIMEOUT: Duration = Duration::from_secs(120);
+const VERDICT_TIMEOUT: Duration = Duration::from_mins(2);
 
 /// A submission's queue time, judging time and total time from request to verdict.
 pub(super) struct Times {

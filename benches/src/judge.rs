@@ -145,7 +145,7 @@ async fn submit(address: SocketAddr, number: usize) -> anyhow::Result<Vec<String
 
 async fn wait_accepted(connection: &mut Connection, id: &str) -> anyhow::Result<()> {
     let request = get(&format!("/api/v1/submissions/{id}"));
-    let deadline = Instant::now() + Duration::from_secs(120);
+    let deadline = Instant::now() + Duration::from_mins(2);
     while Instant::now() < deadline {
         let (_, body) = connection.ask(&request).await?;
         let response: Value = serde_json::from_slice(&body)?;

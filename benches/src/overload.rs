@@ -34,7 +34,7 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
     // As with a service's API key, only load shedding limits the flood.
     let server = Server::gavel(dir.path(), &["admission.user_bucket.burst=1000000000"])?;
     idle::wait_for_self_tests(&server)?;
-    let length = Duration::from_secs(120) / output.divisor.min(4);
+    let length = Duration::from_mins(2) / output.divisor.min(4);
     let figures = on_this_thread(measure(&server, length))?;
     figures.iter().try_for_each(|figure| output.show(figure))
 }
@@ -180,7 +180,7 @@ async fn all_judged(address: SocketAddr, answers: &[FloodResponse]) -> anyhow::R
     let accepted = Vec::from_iter(answers.iter().filter_map(|(_, it)| it.as_ref().ok()));
     let mut connection = Connection::open(address).await?;
     let mut judged = HashSet::new();
-    let max_wait = Instant::now() + Duration::from_secs(300);
+    let max_wait = Instant::now() + Duration::from_mins(5);
     for id in &accepted {
         let request = get(&format!("/api/v1/submissions/{id}"));
         while connection.json(&request).await?.1["verdict"] != "AC" {

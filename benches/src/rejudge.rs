@@ -21,7 +21,7 @@ const LIVE: u32 = 100;
 const BETWEEN_LIVE: Duration = Duration::from_millis(30);
 /// A poll counts all submissions of the rejudging, so it is only frequent near the end.
 const POLL_INTERVALS: (Duration, Duration) = (Duration::from_millis(10), Duration::from_secs(1));
-const TIMEOUT: Duration = Duration::from_secs(600);
+const TIMEOUT: Duration = Duration::from_mins(10);
 
 /// Measures judging and rejudging on one server.
 pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {

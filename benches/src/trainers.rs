@@ -22,7 +22,7 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
     let dir = tempfile::tempdir()?;
     let gavel = Server::gavel(dir.path(), &[])?;
     wait_for_self_tests(&gavel)?;
-    let time = Duration::from_secs(300) / output.divisor;
+    let time = Duration::from_mins(5) / output.divisor;
     let script = dir.path().join("main.py");
     std::fs::write(&script, SUM)?;
     let cpus = std::thread::available_parallelism()?.get();

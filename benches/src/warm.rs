@@ -20,7 +20,7 @@ use super::http_load::{Connection, on_this_thread, post};
 use super::problems;
 
 /// The timeout for background work on which a case depends.
-const READY_TIMEOUT: Duration = Duration::from_secs(300);
+const READY_TIMEOUT: Duration = Duration::from_mins(5);
 
 pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
     let is_chosen = |case: &&Case| output.part.as_ref().is_none_or(|part| part == case.name);

@@ -472,11 +472,8 @@ fn steps_of(text: &str) -> Result<Vec<FallbackStep>, String> {
         return Err(format!("{text:?} is not of the form POOL -> POOL"));
     }
     Ok(kinds
-        .windows(2)
-        .map(|pair| FallbackStep {
-            from: pair[0],
-            to: pair[1],
-        })
+        .array_windows()
+        .map(|&[from, to]| FallbackStep { from, to })
         .collect())
 }
 

@@ -154,9 +154,9 @@ impl Contest {
             }
             _ if !self.has_problem(problem) => Err(SubmissionRejection::UnknownProblem),
             _ if state != ClockState::Running => Err(SubmissionRejection::Over),
-            phase if self.is_virtual(team) => (phase == Phase::Over)
-                .then_some(())
-                .ok_or(SubmissionRejection::Over),
+            phase if self.is_virtual(team) => {
+                (phase == Phase::Over).ok_or(SubmissionRejection::Over)
+            }
             Phase::Over => Err(SubmissionRejection::Over),
             // It has waited in a queue, and nothing else would keep it out of these results.
             _ if self.schedule.is_final_without_submission_ids() => Err(SubmissionRejection::Over),

@@ -139,7 +139,7 @@ fn pause_postpones_all_future_schedule_times() {
     check(ScheduleAction::Start, 26, [26, 266, 326], Phase::Over);
     check(ScheduleAction::Pause, 100, [26, 266, 326], Phase::Running);
     check(ScheduleAction::Resume, 400, [26, 566, 626], Phase::Over);
-    let extend = ScheduleAction::Extend(Duration::from_secs(600));
+    let extend = ScheduleAction::Extend(Duration::from_mins(10));
     check(extend, 500, [26, 576, 636], Phase::Over);
     check(extend, 576, [26, 576, 646], Phase::Over);
     check(ScheduleAction::Pause, 580, [26, 576, 646], Phase::Frozen);

@@ -79,7 +79,7 @@ fn check(problem: &Problem, source: &ProblemDir) -> Result<(), PackageError> {
         .tests
         .iter()
         .map(|it| (it.time_limit, it.memory_bytes));
-    let times = Duration::from_millis(1)..=Duration::from_secs(86_400);
+    let times = Duration::from_millis(1)..=Duration::from_hours(24);
     for (time, memory) in own.chain([(problem.time_limit, problem.memory_bytes)]) {
         if time.is_some_and(|time| !times.contains(&time)) {
             return broken("a time limit must be between 1 ms and 24 hours");

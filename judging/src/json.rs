@@ -345,6 +345,8 @@ impl<'de> Visitor<'de> for Builder<'_, '_> {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use serde_json::json;
 
     use super::*;
@@ -375,7 +377,7 @@ mod tests {
                 matches!(outcome, Err(JsonError::TooManyValues)),
                 "{text:.20}"
             );
-            assert!(matches!(batch(text, 1), Err(JsonError::TooManyValues)));
+            assert_matches!(batch(text, 1), Err(JsonError::TooManyValues));
         }
     }
 
@@ -388,7 +390,7 @@ mod tests {
     #[test]
     fn strings_of_all_batch_items_count_towards_one_limit() {
         let outcome = batch(&run(0, 1000), 1000);
-        assert!(matches!(outcome, Err(JsonError::TooManyValues)));
+        assert_matches!(outcome, Err(JsonError::TooManyValues));
     }
 
     #[test]

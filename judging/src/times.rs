@@ -13,7 +13,7 @@ use crate::ids::Timestamp;
 
 const EPOCH: DateTime = datetime(1970, 1, 1, 0, 0, 0, 0);
 /// Callers add lengths to timestamps, which must not overflow.
-const MAX_LENGTH: Duration = Duration::from_secs(1_000_000 * 3600);
+const MAX_LENGTH: Duration = Duration::from_hours(1_000_000);
 
 /// Formats a timestamp as TIME in UTC with milliseconds: `2026-11-20T08:52:00.000Z`.
 #[must_use]

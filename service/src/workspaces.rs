@@ -100,15 +100,11 @@ impl Workspaces {
     pub fn check_may_create(&self, caller: &Caller) -> Result<(), Refusal> {
         caller.require_scope(Scope::Submit)?;
         let role = format!("{:?}", caller.rights.role).to_lowercase();
-        self.config
-            .roles
-            .contains(&role)
-            .then_some(())
-            .ok_or_else(|| {
-                caller.may_not(&format!(
-                    "use workspaces, because the setting workspaces.roles lacks the role {role}"
-                ))
-            })
+        self.config.roles.contains(&role).ok_or_else(|| {
+            caller.may_not(&format!(
+                "use workspaces, because the setting workspaces.roles lacks the role {role}"
+            ))
+        })
     }
 
     /// Returns all profiles and the default contenders. Both are empty if the caller may not create

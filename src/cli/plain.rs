@@ -411,7 +411,7 @@ fn refusal(code: &'static str, message: String) -> OpenError {
 
 fn build_time_limit(text: &str) -> Result<Duration, String> {
     let time = parse_span(text)?.0;
-    let is_valid = !time.is_zero() && time <= Duration::from_secs(3600);
+    let is_valid = !time.is_zero() && time <= Duration::from_hours(1);
     let invalid = || "expected a time of at most one hour, such as 120s".to_owned();
     is_valid.then_some(time).ok_or_else(invalid)
 }

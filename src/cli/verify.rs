@@ -331,7 +331,7 @@ async fn one(
 /// Converts the statements in sandboxes, as a server would, and prints what contestants would miss.
 async fn note_statements(system: &System, package: &Arc<ProblemPackage>) {
     // Conversions share the slots with the submissions of other packages.
-    let wait = std::time::Duration::from_secs(600);
+    let wait = std::time::Duration::from_mins(10);
     let notes = match system
         .service()
         .statements_with_timeout(package, wait)

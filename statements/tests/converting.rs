@@ -2,6 +2,7 @@
 //! saved under `statements/` in cargo's temporary directory.
 #![cfg(test)]
 
+use std::assert_matches;
 use std::fs;
 use std::io::{Cursor, Read};
 use std::path::{Path, PathBuf};
@@ -263,7 +264,7 @@ fn comments_reach_neither_the_html_nor_the_text_nor_a_figure() {
         "A %\nB\n\\end{a}"
     );
     let figure = &all.linked.values().next().unwrap().content;
-    assert!(matches!(figure, LinkedFileContent::Made(svg) if **svg == *b"<svg></svg>"));
+    assert_matches!(figure, LinkedFileContent::Made(svg) if **svg == *b"<svg></svg>");
 }
 
 #[test]

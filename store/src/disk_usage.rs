@@ -18,9 +18,9 @@ use supervision::jobs::{Job, Next, PassError, Schedule};
 const INTERVAL: Duration = Duration::from_secs(10);
 /// The pause after a walk is this multiple of its duration, so that a large directory costs little.
 const PAUSE_FACTOR: u32 = 200;
-const MAX_PAUSE: Duration = Duration::from_secs(6 * 3600);
+const MAX_PAUSE: Duration = Duration::from_hours(6);
 /// How often the log repeats a warning.
-const LOG_INTERVAL: Duration = Duration::from_secs(6 * 3600);
+const LOG_INTERVAL: Duration = Duration::from_hours(6);
 /// The thresholds of the warning. `deploy/monitoring/alerts.yaml` has the same.
 const MIN_FREE_PERCENT: u64 = 15;
 const MIN_DAYS_LEFT: u64 = 30;

@@ -1,6 +1,7 @@
 //! Tests of the store's public interface: appending, reading, reopening and recovering from
 //! failures.
 
+use std::assert_matches;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -107,10 +108,10 @@ async fn what_was_appended_is_read_back_after_reopening() {
     };
     check(&store);
     store.close();
-    assert!(matches!(
+    assert_matches!(
         store.submission(nth_submission_id(1)),
         Err(StoreError::NotOpen)
-    ));
+    );
     assert_eq!(
         store
             .event_log()
@@ -383,8 +384,8 @@ async fn view_shows_each_state_of_a_judgement() {
         .append(vec![judged_event(1, Verdict::Tle)])
         .await
         .expect("it appends");
-    assert!(matches!(state(), SubmissionState::Judged(summary)
-            if summary.verdict == Verdict::Tle && summary.run_count == 2));
+    assert_matches!(state(), SubmissionState::Judged(summary)
+            if summary.verdict == Verdict::Tle && summary.run_count == 2);
     assert_eq!(
         store
             .submission_view(nth_submission_id(2))
@@ -467,7 +468,7 @@ fn a_second_process_is_refused() {
     let (dir, store) = temporary();
     let tree = Supervision::new(Faults::off(), |_| {});
     let second = Store::open(StoreConfig::new(dir.path()), &tree, clock());
-    assert!(matches!(second, Err(StoreError::InUse { .. })));
+    assert_matches!(second, Err(StoreError::InUse { .. }));
     store.close();
     open(dir.path()).close();
 }

@@ -112,8 +112,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn monotonic_time_follows_a_paused_runtime() {
         let clock = SystemClock::new();
-        tokio::time::advance(Duration::from_secs(3600)).await;
-        assert_eq!(clock.monotonic(), Duration::from_secs(3600));
+        tokio::time::advance(Duration::from_hours(1)).await;
+        assert_eq!(clock.monotonic(), Duration::from_hours(1));
     }
 
     #[test]

@@ -119,7 +119,7 @@ pub(crate) struct Beats {
 }
 
 /// An announced pause that takes longer counts as a hang.
-const MAX_PAUSE: Duration = Duration::from_secs(600);
+const MAX_PAUSE: Duration = Duration::from_mins(10);
 
 impl Supervision {
     /// Tells the watchdog that actors may not respond until the result is dropped.

@@ -35,7 +35,7 @@ use crate::state::{Reason, State, Workspace};
 const TOKEN: &str = "gavel_token";
 const MAX_BODY: usize = 32 << 20;
 /// How long an app may take to send the response headers.
-const RESPONSE_TIMEOUT: Duration = Duration::from_secs(120);
+const RESPONSE_TIMEOUT: Duration = Duration::from_mins(2);
 
 const CLEAR_SITE_DATA: HeaderName = HeaderName::from_static("clear-site-data");
 const ORIGIN_AGENT_CLUSTER: HeaderName = HeaderName::from_static("origin-agent-cluster");

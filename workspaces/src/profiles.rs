@@ -274,7 +274,7 @@ impl Profile {
         ];
         rules
             .iter()
-            .try_for_each(|(holds, rule)| holds.then_some(()).ok_or(*rule))?;
+            .try_for_each(|(holds, rule)| holds.ok_or(*rule))?;
         profile.read_files(file)?;
         Ok(profile)
     }

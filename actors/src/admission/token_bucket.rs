@@ -33,7 +33,7 @@ impl BucketLimits {
         if seconds.is_finite() && seconds > 0.0 {
             Duration::from_secs_f64(seconds.min(3600.0))
         } else {
-            Duration::from_secs(3600)
+            Duration::from_hours(1)
         }
     }
 }

@@ -17,7 +17,7 @@ const DRAIN: Duration = Duration::from_secs(30);
 /// The number of consecutive samples with excessive waits after which slots are added.
 const TOO_LONG: u32 = 2;
 /// How long demand must stay low before a slot is removed.
-const SCALE_DOWN_DELAY: Duration = Duration::from_secs(300);
+const SCALE_DOWN_DELAY: Duration = Duration::from_mins(5);
 /// Demand is low if it is below this fraction of the current slots.
 const LOW_DEMAND_RATIO: f64 = 0.6;
 

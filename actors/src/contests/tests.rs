@@ -123,7 +123,7 @@ async fn edits_apply_whether_or_not_the_teams_are_in_memory() {
         let before = site.get("past");
         assert!(!is_read || before.teams.load().is_ok());
         let added = Team {
-            extra_time: Some(Duration::from_secs(3600)),
+            extra_time: Some(Duration::from_hours(1)),
             ..Team::new("d".into(), 3)
         };
         let member = TEAM_MEMBER_RECORDS

@@ -73,7 +73,7 @@ impl Default for BuildLimits {
             total_bytes: 4 << 30,
             file_bytes: 256 << 20,
             run_time: None,
-            total_time: Duration::from_secs(3600),
+            total_time: Duration::from_hours(1),
         }
     }
 }

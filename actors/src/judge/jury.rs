@@ -382,7 +382,7 @@ pub(super) fn add_testlib(configured: Option<&Path>, sources: &mut Sources) -> R
             sources.files.push(SourceFile::new(TESTLIB, BUILT_IN));
             return Ok(());
         }
-        return installed.then_some(()).ok_or_else(|| {
+        return installed.ok_or_else(|| {
             format!("includes {TESTLIB}, which is neither in the package nor installed: {TESTLIB_ADVICE}")
         });
     };

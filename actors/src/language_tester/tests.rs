@@ -1,5 +1,7 @@
 //! Self-tests in the background, on demand, and across panics.
 
+use std::assert_matches;
+
 use judging::verdicts::Verdict;
 use supervision::PanicPlace;
 
@@ -28,10 +30,7 @@ async fn until_on(world: &World) {
 #[actix::test]
 async fn languages_are_tested_in_the_background() {
     let world = world(2);
-    assert!(matches!(
-        world.pool.toolchains().list()[0].1,
-        ToolchainState::Testing
-    ));
+    assert_matches!(world.pool.toolchains().list()[0].1, ToolchainState::Testing);
     LanguageTester::start(vec![world.pool.clone()], &world.supervision);
     until_on(&world).await;
     let tested = world.script.count("run 40 2");

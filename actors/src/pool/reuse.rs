@@ -23,7 +23,7 @@ use crate::sandbox::SandboxHandle;
 /// to send its next test.
 const REUSE_WINDOW: Duration = Duration::from_millis(100);
 /// How long a spare interpreter waits. This is enough for a person to edit a program.
-const INTERPRETER_WINDOW: Duration = Duration::from_secs(600);
+const INTERPRETER_WINDOW: Duration = Duration::from_mins(10);
 
 /// A sandbox or a run, and the key of the runs that may get it.
 pub(crate) type Keyed<T> = (ContentHash, T);

@@ -284,8 +284,8 @@ mod tests {
             let steps: Vec<FallbackStep> = steps.into_iter().map(|(from, to)| FallbackStep { from: kinds[from], to: kinds[to] }).collect();
             let path = Fallbacks(steps.clone()).path(kinds[wanted]);
             prop_assert_eq!(path[0], kinds[wanted]);
-            for pair in path.windows(2) {
-                let step = FallbackStep { from: pair[0], to: pair[1] };
+            for &[from, to] in path.array_windows() {
+                let step = FallbackStep { from, to };
                 prop_assert!(steps.contains(&step));
             }
             let mut unique = path.clone();

@@ -1,5 +1,6 @@
 //! Uploads end to end: what is kept, what is refused, and what a judgement under way sees.
 
+use std::assert_matches;
 use std::fs;
 use std::time::Duration;
 
@@ -258,10 +259,10 @@ async fn damaged_version_is_unavailable_until_it_is_fetched_again() {
             .store_and_hold(&fixture.incoming("other"), &key)
             .is_err()
     );
-    assert!(matches!(
+    assert_matches!(
         library.active_package(&key.0),
         Err(PackageUnavailable::Lost(_))
-    ));
+    );
     assert_eq!(library.pending_at_startup_count(), 0);
     let changed = library.wait_for_version_change();
     fixture.hold("3");

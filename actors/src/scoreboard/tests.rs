@@ -250,11 +250,11 @@ async fn freeze_hides_results_from_the_public_until_the_thaw() {
     assert_eq!(fixture.snapshot(View::Public).table.public_seq, 1);
     fixture.boards.keep_time();
     assert_eq!(drain(&mut inbox), [] as [&str; 0]);
-    fixture.clock.advance(Duration::from_secs(250 * 60));
+    fixture.clock.advance(Duration::from_mins(250));
     fixture.boards.keep_time();
     fixture.boards.keep_time();
     assert_eq!(drain(&mut inbox), ["s2"], "it is told once that it froze");
-    fixture.clock.advance(Duration::from_secs(24 * 3600));
+    fixture.clock.advance(Duration::from_hours(24));
     fixture.boards.keep_time();
     assert_eq!(fixture.standings(View::Public)[0], row("1", 1, 250));
     assert_eq!(drain(&mut inbox), ["s2"]);

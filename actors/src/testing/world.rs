@@ -130,7 +130,7 @@ fn pool_config(
             min: live,
             spare: 1,
         },
-        health_check: Duration::from_secs(3_600),
+        health_check: Duration::from_hours(1),
         toolchains,
         origin: "host".to_owned(),
         sandbox_bytes: None,

@@ -27,7 +27,7 @@ const YIELD_POLL_INTERVAL: Duration = Duration::from_millis(5);
 /// The pause after work was given up, so that a busy server rarely starts any.
 const BACKOFF: Duration = Duration::from_secs(2);
 /// A compiler that is not ready after this time counts as stuck.
-const WARM_UP_TIMEOUT: Duration = Duration::from_secs(120);
+const WARM_UP_TIMEOUT: Duration = Duration::from_mins(2);
 
 /// The actor behind [`WarmCompilers`].
 pub struct CompilerWarmer {

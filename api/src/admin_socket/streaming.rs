@@ -22,7 +22,7 @@ const DATA: u8 = b'D';
 const PROGRESS: u8 = b'P';
 const RESULT: u8 = b'R';
 /// A client that reads nothing for this long loses its backup, so that cleanup can resume.
-const WRITE_TIMEOUT: Duration = Duration::from_secs(600);
+const WRITE_TIMEOUT: Duration = Duration::from_mins(10);
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(100);
 
 /// A long-running request from `gavel admin`.

@@ -147,7 +147,6 @@ impl Call {
         self.foreign
             .settings
             .is_on(setting)
-            .then_some(())
             .ok_or_else(|| error(400, otherwise))
     }
 

@@ -17,7 +17,7 @@ use super::{ApiError, CompatApi, CompatResult, Failure, Foreign, Routes, results
 use gavel_service::{RunDeadline, RunDraft};
 
 /// Piston has no queue timeout, but no client waits longer than this.
-const DEADLINE: RunDeadline = RunDeadline::Start(Duration::from_secs(600));
+const DEADLINE: RunDeadline = RunDeadline::Start(Duration::from_mins(10));
 
 pub(super) fn routes(all: &mut Routes) {
     for line in [

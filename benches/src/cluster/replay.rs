@@ -84,7 +84,7 @@ async fn fold(fixture: &Fixture, round: usize, events: usize) -> anyhow::Result<
     let reading = tokio::spawn(stream_log::run(log.clone(), Default::default()));
     let mut grown = log.watch();
     let all = grown.wait_for(|seq| *seq >= events as u64);
-    let all = tokio::time::timeout(Duration::from_secs(600), all).await;
+    let all = tokio::time::timeout(Duration::from_mins(10), all).await;
     let elapsed = begun.elapsed();
     let done = matches!(all, Ok(Ok(_)));
     reading.abort();

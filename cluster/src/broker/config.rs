@@ -166,6 +166,8 @@ impl BrokerConfig {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     fn check(url: &str, shown: &str, host: &str, vhost: &str) {
@@ -245,9 +247,6 @@ mod tests {
             assert!(!shown.contains("hunter2"), "{shown}");
             assert!(matches!(error, BrokerError::Url { .. }), "{url}");
         }
-        assert!(matches!(
-            BrokerConfig::new(&[], "x"),
-            Err(BrokerError::NoNodes)
-        ));
+        assert_matches!(BrokerConfig::new(&[], "x"), Err(BrokerError::NoNodes));
     }
 }

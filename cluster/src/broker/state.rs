@@ -179,6 +179,8 @@ impl Parts {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     #[test]
@@ -250,6 +252,6 @@ mod tests {
             assert_eq!(*seen.borrow(), BrokerState::Up, "{lost:?}");
         }
         health.down(ConnectionPurpose::Stream, "gone".to_owned());
-        assert!(matches!(&*seen.borrow(), BrokerState::Down { reason } if reason == "gone"));
+        assert_matches!(&*seen.borrow(), BrokerState::Down { reason } if reason == "gone");
     }
 }

@@ -269,7 +269,7 @@ impl ReadBarrier {
                 biased;
                 // The marker may now come from a stream that has lost its end.
                 _ = current.wait_for(|attached| *attached != Some(attachment)) => {}
-                passed = shared.pass_marker() => return passed.then_some(()).ok_or(StaleReason::Behind),
+                passed = shared.pass_marker() => return passed.ok_or(StaleReason::Behind),
             }
         }
     }

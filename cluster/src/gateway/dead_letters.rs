@@ -50,7 +50,7 @@ const PUBLISH_TIMEOUT: Duration = Duration::from_secs(10);
 const PREFETCH: u16 = 2000;
 /// Maximum time to hold a delivery. After half an hour the broker requeues it and closes the whole
 /// connection.
-const MAX_HOLD: Duration = Duration::from_secs(1200);
+const MAX_HOLD: Duration = Duration::from_mins(20);
 /// How long to wait for this replica to read the submission of a job that was passed on.
 const UNKNOWN_FOR: Millis = 300_000;
 

@@ -14,7 +14,7 @@ use crate::transfer::StatusClient;
 /// How long a gateway that may have more than the stream gets to reconnect and find out.
 const RECONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long reads wait for a gateway that is known to have more than the stream.
-const REPAIR_TIMEOUT: Duration = Duration::from_secs(120);
+const REPAIR_TIMEOUT: Duration = Duration::from_mins(2);
 
 /// The questions that a gateway asks its peers.
 pub struct PeerChecks {

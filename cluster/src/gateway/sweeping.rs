@@ -451,6 +451,8 @@ pub(super) async fn publish_end(
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use store::{StoreConfig, samples};
     use supervision::clock::SystemClock;
     use supervision::{Faults, Supervision};
@@ -474,6 +476,6 @@ mod tests {
 
         store.close();
         let failed = for_each_pending(&store, |_, _| {});
-        assert!(matches!(failed, Err(StoreError::NotOpen)));
+        assert_matches!(failed, Err(StoreError::NotOpen));
     }
 }

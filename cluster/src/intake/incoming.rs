@@ -116,7 +116,7 @@ impl Default for IntakeBounds {
                 time: Duration::from_secs(60),
                 memory_bytes: 2 << 30,
             },
-            hold: Duration::from_secs(20 * 60),
+            hold: Duration::from_mins(20),
             default_producer: ProducerPermissions::default(),
             producers: BTreeMap::new(),
         }

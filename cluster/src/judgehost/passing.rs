@@ -29,7 +29,7 @@ const BACKOFF: ExponentialBuilder = ExponentialBuilder::new()
     .without_max_times();
 /// Maximum time to hold a job while publishing fails. The broker requeues a delivery after half an
 /// hour.
-const MAX_HOLD: Duration = Duration::from_secs(1200);
+const MAX_HOLD: Duration = Duration::from_mins(20);
 
 /// A guard for a judgement that this host works on without a slot. The judgement is announced until
 /// the guard is dropped, so that it is not considered lost.

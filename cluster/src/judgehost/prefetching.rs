@@ -18,7 +18,7 @@ use super::shared::Shared;
 /// The delay after a first failure. It doubles up to [`REFRESH_INTERVAL`].
 const RETRY_DELAY: Duration = Duration::from_secs(2);
 /// How often a package is looked at again, because the cache may have evicted it.
-const REFRESH_INTERVAL: Duration = Duration::from_secs(600);
+const REFRESH_INTERVAL: Duration = Duration::from_mins(10);
 
 /// The last attempt to prepare a package.
 struct Attempt {

@@ -28,7 +28,7 @@ use crate::rules::passing::{MissingResource, PassingHistory};
 use crate::transfer::TransferError;
 
 /// Timeout for preparing a job. The broker requeues a delivery after half an hour.
-const FETCHING: Duration = Duration::from_secs(1200);
+const FETCHING: Duration = Duration::from_mins(20);
 /// While preparing takes longer, the host checks that it reaches a gateway at all.
 const SLOW_DOWNLOAD: Duration = Duration::from_secs(1);
 

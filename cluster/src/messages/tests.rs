@@ -1,5 +1,6 @@
 //! Tests of the encoding of messages.
 
+use std::assert_matches;
 use std::time::Duration;
 
 use judging::ids::{JudgementId, LanguageId, TenantId, UserId};
@@ -189,10 +190,10 @@ fn verdict_routing_key_accepts_only_verdicts() {
 
 #[test]
 fn unknown_type_and_invalid_body_are_errors() {
-    assert!(matches!(
+    assert_matches!(
         StreamMessage::read("x", b""),
         Err(UnreadableMessage::Type(_))
-    ));
+    );
     for kind in [ACCEPTED_TYPE, JUDGED_TYPE, PROGRESS_TYPE] {
         let read = StreamMessage::read(kind, b"{}");
         assert!(matches!(read, Err(UnreadableMessage::Body(_))), "{kind}");

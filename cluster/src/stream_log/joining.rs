@@ -37,7 +37,7 @@ const READING: Duration = Duration::from_secs(2);
 /// also the interval at which the reason for waiting is logged.
 const ROUND: Duration = Duration::from_secs(30);
 /// How long a live gateway gets to attach to the stream.
-const ATTACH_WAIT: Duration = Duration::from_secs(120);
+const ATTACH_WAIT: Duration = Duration::from_mins(2);
 /// An announcement of this age says nothing any more.
 const OUTDATED: Duration = Duration::from_secs(6);
 

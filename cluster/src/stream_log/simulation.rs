@@ -35,7 +35,7 @@ const SEEDS: u64 = 6;
 const OPERATIONS: usize = 7;
 /// A step takes 10 ms, so submissions expire within a run.
 const KEEP_SECONDS: u32 = 1;
-const DAY: Duration = Duration::from_secs(86_400);
+const DAY: Duration = Duration::from_hours(24);
 
 struct World {
     random: Random,

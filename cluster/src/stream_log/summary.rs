@@ -18,7 +18,7 @@ use crate::rules::agreement::{CheckpointLog, LocalGateway};
 use crate::rules::history::{HistoryPhase, Peer, ReplicaSummary, StoreRank};
 
 /// How long the other gateways wait for a handover before they commit again.
-const HANDOVER_WAIT: Duration = Duration::from_secs(120);
+const HANDOVER_WAIT: Duration = Duration::from_mins(2);
 
 /// Whether a gateway has the same data as the others.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]

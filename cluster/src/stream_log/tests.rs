@@ -1,5 +1,7 @@
 //! Tests which events a replica accepts, without a broker.
 
+use std::assert_matches;
+
 use judging::ids::{JudgementId, SubmissionId, Timestamp};
 use judging::judgements::VerdictReport;
 use judging::submissions::{Priority, SourceFile};
@@ -281,7 +283,7 @@ async fn the_first_message_after_a_pause_does_not_end_the_lag() {
         message.at = Some(written_at);
         let reader = reader::Reader::new(futures_util::stream::iter([Ok(message)]), 10);
         let ended = follow(&shared, reader, 0).await;
-        assert!(matches!(ended, detached::Detached::Cancelled));
+        assert_matches!(ended, detached::Detached::Cancelled);
         assert_eq!(shared.lag(), Some(Duration::from_millis(lag_ms)));
     }
 }

@@ -1,5 +1,6 @@
 //! Tests the size limit, pinning, and recovery after a restart.
 
+use std::assert_matches;
 use std::time::SystemTime;
 
 use std::time::Duration;
@@ -72,14 +73,14 @@ fn least_recently_used_package_is_evicted_unless_pinned() {
     let third = cache.pin(cache.get(e).unwrap(), &id("x")).unwrap();
     let clone = held[0].clone();
     let full = fixture.add(&cache, "f").unwrap_err();
-    assert!(matches!(
+    assert_matches!(
         full,
         TransferError::Full {
             limit_bytes: 15_000,
             pinned_bytes: 15_000,
             wanted_bytes: BYTES
         }
-    ));
+    );
     assert!(
         held.iter()
             .all(|package| package.path().join("problem.yaml").exists())
@@ -143,10 +144,10 @@ fn restart_keeps_complete_entries_and_verifies_them_before_use() {
             .unwrap();
     }
     let packages = fixture.dir.path().join("packages");
-    assert!(matches!(
+    assert_matches!(
         Cache::open(fixture.dir.path(), 100),
         Err(TransferError::InUse { .. })
-    ));
+    );
     drop(cache);
     // Simulate leftovers from a crash or a manual change.
     fs::create_dir(fixture.dir.path().join("incoming/7")).unwrap();

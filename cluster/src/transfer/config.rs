@@ -48,7 +48,7 @@ impl TransferConfig {
             ask_next_after: Duration::from_millis(250),
             connect: Duration::from_secs(2),
             stalled: Duration::from_secs(20),
-            whole: Duration::from_secs(1800),
+            whole: Duration::from_mins(30),
         }
     }
 }

@@ -19,9 +19,9 @@ const REFUSAL: u64 = 4096;
 /// Describes a response in a format that is no longer read.
 pub(super) const UNKNOWN_FORMAT: &str = "sent an unknown format";
 /// How long a gateway may take to export the next piece of its snapshot.
-const EXPORTING: Duration = Duration::from_secs(300);
+const EXPORTING: Duration = Duration::from_mins(5);
 /// How long a gateway may take to respond to an upload.
-const UNPACKING: Duration = Duration::from_secs(120);
+const UNPACKING: Duration = Duration::from_mins(2);
 
 /// Why a request to one gateway failed.
 #[derive(Debug)]

@@ -183,6 +183,8 @@ impl fmt::Debug for Secret {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     const TEXT: &str = "0123456789abcdef";
@@ -238,10 +240,7 @@ mod tests {
             "the cluster's secret in FILE must contain only visible ASCII characters",
         );
         std::fs::remove_file(&path).unwrap();
-        assert!(matches!(
-            Secret::from_file(&path),
-            Err(SecretError::File { .. })
-        ));
+        assert_matches!(Secret::from_file(&path), Err(SecretError::File { .. }));
         std::fs::write(&path, format!("\n{TEXT}\n")).unwrap();
         assert!(Secret::from_file(&path).is_ok());
     }

@@ -1,6 +1,7 @@
 //! Tests that packages survive a round trip, and that invalid archives are rejected without writing
 //! outside the target.
 
+use std::assert_matches;
 use std::os::unix::fs::PermissionsExt;
 
 use judging::packages::{self, AllowedDeviations};
@@ -138,7 +139,7 @@ fn disk_space_is_reserved_before_a_file_is_written() {
         asked = bytes;
         Err(full.clone())
     });
-    assert!(matches!(result, Err(UnpackError::NoSpace(_))), "{result:?}");
+    assert_matches!(result, Err(UnpackError::NoSpace(_)));
     assert_eq!(asked, (1 << 40) + FILE_COST);
     assert!(!into.join("huge").exists());
 }
@@ -148,7 +149,7 @@ fn truncated_or_invalid_archive_is_a_stream_error() {
     let whole = archive(&[file("problem.yaml", &"name: x\n".repeat(1000))]);
     for bytes in [&whole[..600], &whole[..4000], &[7u8; 2048]] {
         let (result, _) = try_unpack(bytes);
-        assert!(matches!(result, Err(UnpackError::Stream(_))), "{result:?}");
+        assert_matches!(result, Err(UnpackError::Stream(_)));
     }
 }
 

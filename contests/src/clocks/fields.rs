@@ -12,7 +12,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use crate::{EditError, Team, TeamBody};
 
 /// The longest window, and the longest extra time.
-pub(crate) const MAX_LENGTH: Duration = Duration::from_secs(366 * 86_400);
+pub(crate) const MAX_LENGTH: Duration = Duration::from_hours(366 * 24);
 
 /// Describes the valid lengths.
 pub(crate) const LENGTHS: &str = "like 30m or 0:30:00, and at most 366d";

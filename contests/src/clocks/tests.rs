@@ -64,7 +64,7 @@ fn ending_a_contest_keeps_extra_time_running_and_a_second_end_stops_it() {
         [50, 60]
     );
     assert_eq!(contest.phase(minute(60)), Phase::Over);
-    let extend = ScheduleAction::Extend(Duration::from_secs(1200));
+    let extend = ScheduleAction::Extend(Duration::from_mins(20));
     assert_eq!(ends_after(&mut contest, &[(extend, 61)]), [70, 100]);
 }
 

@@ -45,13 +45,13 @@ pub(super) fn remove(rows: &mut Vec<Row>) -> Vec<String> {
 fn trailing_notes(rows: &[Row], is_wide: bool) -> usize {
     const MAX_LINES: usize = 5;
     let mut all_are_sentences = true;
-    for (count, pair) in (1..=MAX_LINES).zip(rows.windows(2).rev()) {
-        let Some(text) = only_cell(&pair[1]) else {
+    for (count, [above, row]) in (1..=MAX_LINES).zip(rows.array_windows().rev()) {
+        let Some(text) = only_cell(row) else {
             break;
         };
         all_are_sentences &= is_sentence(text);
-        let is_apart = pair[1].number > pair[0].number + 1;
-        let ends_table = is_wide && only_cell(&pair[0]).is_none();
+        let is_apart = row.number > above.number + 1;
+        let ends_table = is_wide && only_cell(above).is_none();
         if all_are_sentences && (is_wide || is_apart) || is_apart && ends_table {
             return count;
         }

@@ -260,7 +260,7 @@ fn fill(rows: &mut [Row], range: Dimensions, context: &mut Context) -> Result<()
 }
 
 fn within(count: usize, max: usize, what: &'static str) -> Result<(), SheetError> {
-    (count <= max).then_some(()).ok_or(TooMuch(max, what))
+    (count <= max).ok_or(TooMuch(max, what))
 }
 
 #[cfg(test)]

@@ -1,5 +1,7 @@
 //! Tests of the importer for TPS.
 
+use std::assert_matches;
+
 use judging::packages::ProcessIo::{Fifos, Stdio};
 
 use crate::model::{Input, Problem};
@@ -112,7 +114,7 @@ fn a_mapping_is_used_if_its_tests_are_there() {
     assert_eq!(subtasks(&read(&files[..1])), "b Min 40 [0]; a Min 60 [1]");
     let problem = read(&files);
     assert_eq!(subtasks(&problem), "b Min 40 [0]; a Min 60 [0]");
-    assert!(matches!(problem.tests[0].input, Input::Given(_)));
+    assert_matches!(problem.tests[0].input, Input::Given(_));
 }
 
 #[test]

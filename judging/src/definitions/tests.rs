@@ -1,5 +1,6 @@
 //! Definitions and edits, checked by loading the packages that they write.
 
+use std::assert_matches;
 use std::path::Path;
 
 use serde_json::{Value, json};
@@ -136,10 +137,7 @@ fn checker_and_comparison_replace_each_other_and_point_edits_keep_testcases() {
     let package = create(&dir.path().join("sum"), grouped()).unwrap();
     let checker = fields(json!({"checker": {"language": "python3", "source": "print('ok')"}}));
     let package = edit(&package, &checker).unwrap();
-    assert!(matches!(
-        package.validation,
-        OutputValidation::Custom { .. }
-    ));
+    assert_matches!(package.validation, OutputValidation::Custom { .. });
     assert!(
         package
             .testcases

@@ -68,6 +68,8 @@ fn is_word(byte: u8) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     #[test]
@@ -92,10 +94,7 @@ mod tests {
             assert_eq!(String::from_utf8_lossy(&found), expected, "{text}");
         }
         assert_eq!(&*substitute(b"\xff{{n}}\xfe", &constants), b"\xff10\xfe");
-        assert!(matches!(
-            substitute(b"{{n}}", &BTreeMap::new()),
-            Cow::Borrowed(_)
-        ));
+        assert_matches!(substitute(b"{{n}}", &BTreeMap::new()), Cow::Borrowed(_));
     }
 
     #[test]

@@ -462,8 +462,8 @@ fn comparison(package: &ProblemPackage, testcase: &Testcase) -> String {
     words.extend((!flags.case_sensitive).then(|| "in any letter case".to_owned()));
     let tolerances = testcase
         .validator_flags
-        .windows(2)
-        .filter(|it| it[0].ends_with("tolerance"));
+        .array_windows()
+        .filter(|[flag, _]| flag.ends_with("tolerance"));
     words.extend(tolerances.map(|it| format!("with {:.100}", it.join(" "))));
     words.join(" ")
 }

@@ -1,6 +1,7 @@
 //! Tests loading with small packages in temporary directories. Results are checked with snapshots,
 //! and errors with tables.
 
+use std::assert_matches;
 use std::fmt::Write as _;
 use std::fs;
 use std::os::unix::fs::symlink;
@@ -278,10 +279,7 @@ fn legacy_type_can_declare_an_interactive_validator() {
     };
     let package = interactive(&["output_validators/talk.py"]).unwrap();
     assert!(package.kind.interactive);
-    assert!(matches!(
-        package.validation,
-        OutputValidation::Custom { .. }
-    ));
+    assert_matches!(package.validation, OutputValidation::Custom { .. });
     assert!(interactive(&[]).is_err());
 }
 

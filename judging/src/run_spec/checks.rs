@@ -9,7 +9,7 @@ use crate::drafts::DraftError;
 
 /// The maximum wall-clock time of all runs of one standalone run. The broker requeues a job that is
 /// held for half an hour.
-const LONGEST: Duration = Duration::from_secs(1200);
+const LONGEST: Duration = Duration::from_mins(20);
 /// The maximum number of inputs, and of files to fetch.
 pub(crate) const MAX_ITEMS: usize = 100;
 /// The maximum number of files to fetch for all inputs together.
@@ -27,9 +27,7 @@ pub struct MaxLimits {
 }
 
 fn must(holds: bool, message: std::fmt::Arguments<'_>) -> Result<(), DraftError> {
-    holds
-        .then_some(())
-        .ok_or_else(|| DraftError::new(Code::InvalidRequest, message.to_string()))
+    holds.ok_or_else(|| DraftError::new(Code::InvalidRequest, message.to_string()))
 }
 
 impl RunSpec {

@@ -22,7 +22,7 @@ use super::list::EnvironmentList;
 use crate::root::Bind;
 
 /// How long files are kept for the judgements and the transfers that have started with them.
-pub const GRACE_PERIOD: Duration = Duration::from_secs(3600);
+pub const GRACE_PERIOD: Duration = Duration::from_hours(1);
 
 const INDEX: &str = "index.json";
 /// The file in `locks/` that a server holds if it stores the changes of the directory.

@@ -360,6 +360,8 @@ fn io_error(step: &'static str, path: &Path) -> impl FnOnce(io::Error) -> Artifa
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     fn compiled(rule: ArtifactRule) -> CompiledProgram {
@@ -420,19 +422,13 @@ mod tests {
         let artifact = Artifact::write(&directory, &compiled(ArtifactRule::Executable)).unwrap();
         fs::remove_file(directory.join("0")).unwrap();
         fs::write(directory.join("0"), "\x7fELG").unwrap();
-        assert!(matches!(
-            artifact.verify(),
-            Err(ArtifactError::Damaged { .. })
-        ));
+        assert_matches!(artifact.verify(), Err(ArtifactError::Damaged { .. }));
         fs::remove_file(directory.join("0")).unwrap();
         fs::write(directory.join("0"), "short").unwrap();
-        assert!(matches!(
+        assert_matches!(
             Artifact::open(&directory),
             Err(ArtifactError::Damaged { .. })
-        ));
-        assert!(matches!(
-            Artifact::open(home.path()),
-            Err(ArtifactError::Io { .. })
-        ));
+        );
+        assert_matches!(Artifact::open(home.path()), Err(ArtifactError::Io { .. }));
     }
 }

@@ -414,6 +414,8 @@ fn lines(errors: &[DefinitionError]) -> String {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
     use crate::languages::toy::toy;
 
@@ -501,6 +503,6 @@ mod tests {
         }
         let absent =
             Catalogue::load_with_overrides(&directory.path().join("absent"), read).unwrap_err();
-        assert!(matches!(absent, CatalogueError::Unreadable { .. }));
+        assert_matches!(absent, CatalogueError::Unreadable { .. });
     }
 }

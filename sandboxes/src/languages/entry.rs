@@ -131,8 +131,10 @@ fn class_of_file<'a>(file: &SourceFile, classes: &'a [String]) -> Option<&'a Str
     };
     let is_declared = |class: &&String| {
         let name = class.rsplit('.').next().unwrap_or(class);
-        let declares = |pair: &[&str]| ["class", "object"].contains(&pair[0]) && pair[1] == name;
-        words.windows(2).any(declares)
+        let declares = |&[keyword, declared]: &[&str; 2]| {
+            ["class", "object"].contains(&keyword) && declared == name
+        };
+        words.array_windows().any(declares)
     };
     let candidates = || classes.iter().filter(is_in_package);
     candidates()

@@ -33,7 +33,7 @@ impl Default for BaseCompileLimits {
     fn default() -> Self {
         Self {
             cpu: Duration::from_secs(60),
-            wall: Duration::from_secs(120),
+            wall: Duration::from_mins(2),
             memory_bytes: 2048 * MIB,
             output_bytes: 120 * MIB,
             message_bytes: 64 * 1024,

@@ -41,7 +41,7 @@ const MAX_REQUEST_BYTES: usize = 1_000_000;
 /// A compiler that has not finished after this time counts as stuck.
 const COMPILE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The wall time limit of the process. Its owner ends it much sooner.
-const MAX_LIFETIME: Duration = Duration::from_secs(2 * 86_400);
+const MAX_LIFETIME: Duration = Duration::from_hours(2 * 24);
 const READY_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// How to start a spare compiler. It contains nothing of a submission.

@@ -31,9 +31,9 @@ pub(crate) const PROGRAM: &str = "/tmp/program";
 
 const MIB: u64 = 1024 * 1024;
 /// The CPU time limit of a `[[prepare]]` command, which may build a whole standard library.
-const BUILDING: Duration = Duration::from_secs(600);
+const BUILDING: Duration = Duration::from_mins(10);
 /// The CPU time limit of warming up for recent sources.
-pub(super) const PREPARING: Duration = Duration::from_secs(120);
+pub(super) const PREPARING: Duration = Duration::from_mins(2);
 
 /// A language whose programs were found on this host.
 #[derive(Clone, Debug)]

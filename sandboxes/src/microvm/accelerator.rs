@@ -21,7 +21,7 @@ const DEADLINE: Duration = Duration::from_secs(5);
 
 /// How long a failure is cached, so that a server in a restart loop does not boot a guest each
 /// time.
-const FAILURE_TTL: Duration = Duration::from_secs(600);
+const FAILURE_TTL: Duration = Duration::from_mins(10);
 
 /// Memory of the probe VM, in bytes.
 const PROBE_BYTES: u64 = 256 << 20;

@@ -16,7 +16,7 @@ use crate::sandbox::{BackendError, Sandbox};
 const TIMES: usize = 3;
 
 /// Measured by the guest's clock, which keeps running while a busy host does other work.
-const CPU_LIMIT: Duration = Duration::from_secs(300);
+const CPU_LIMIT: Duration = Duration::from_mins(5);
 
 /// The plausible range of the factor. Time limits are multiplied by it, so a bad measurement must
 /// not make them huge.

@@ -1,5 +1,6 @@
 //! Tests of copying named files out, mounting host files and setting up start directories.
 
+use std::assert_matches;
 use std::fs::File;
 use std::os::unix::fs::PermissionsExt;
 use std::sync::Arc;
@@ -65,7 +66,7 @@ pub(crate) async fn named_files_are_read_from_the_sandbox(test_backend: Arc<Test
         assert!(matches!(refused, Err(BackendError::Refused(_))), "{bad}");
     }
     let refused = sandbox.take("/tmp/out", &[]).await;
-    assert!(matches!(refused, Err(BackendError::Refused(_))));
+    assert_matches!(refused, Err(BackendError::Refused(_)));
     sandbox.destroy().await.unwrap();
 }
 
@@ -96,7 +97,7 @@ pub(crate) async fn programs_start_in_a_populated_directory(test_backend: Arc<Te
     }
     let escape = vec![placed("../x", Content::Bytes(Vec::new()))];
     let refused = sandbox.populate_dir(escape, true).await;
-    assert!(matches!(refused, Err(BackendError::Refused(_))));
+    assert_matches!(refused, Err(BackendError::Refused(_)));
     sandbox.destroy().await.unwrap();
 }
 

@@ -1,5 +1,6 @@
 //! Tests of how a sandbox backend handles the death of its own processes.
 
+use std::assert_matches;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -63,11 +64,8 @@ async fn a_dead_shim_is_replaced(test_backend: Arc<TestBackend>) {
     );
     sandbox.start(action(&["children-spin"])).await.unwrap();
     kill(shim());
-    assert!(matches!(sandbox.finish().await, Err(BackendError::Lost(_))));
-    assert!(matches!(
-        sandbox.destroy().await,
-        Err(BackendError::Lost(_))
-    ));
+    assert_matches!(sandbox.finish().await, Err(BackendError::Lost(_)));
+    assert_matches!(sandbox.destroy().await, Err(BackendError::Lost(_)));
     // The kernel kills the worker, init and programs asynchronously, so poll until they are gone.
     let deadline = std::time::Instant::now() + std::time::Duration::from_secs(10);
     while crate::ending::slot_users() > 0 {

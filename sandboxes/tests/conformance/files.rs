@@ -1,5 +1,6 @@
 //! Tests of copying files into and out of sandboxes, and of their isolation between runs.
 
+use std::assert_matches;
 use std::io::Read;
 use std::sync::Arc;
 
@@ -190,10 +191,10 @@ pub(crate) async fn placed_files_are_read_only(test_backend: Arc<TestBackend>) {
         "anew"
     );
     sandbox.start(by_path("/box/large")).await.unwrap();
-    assert!(matches!(
+    assert_matches!(
         sandbox.finish().await,
         Err(BackendError::NotExecutable { .. })
-    ));
+    );
     sandbox.destroy().await.unwrap();
 }
 
@@ -239,10 +240,10 @@ pub(crate) async fn links_and_pipes_are_refused(test_backend: Arc<TestBackend>) 
             "{error}"
         );
         if kind == "directory-link" {
-            assert!(matches!(
+            assert_matches!(
                 sandbox.collect("/tmp/link", COLLECT).await,
                 Err(BackendError::Refused(_))
-            ));
+            );
         }
         sandbox.destroy().await.unwrap();
     }
@@ -256,18 +257,18 @@ pub(crate) async fn collections_are_bounded(test_backend: Arc<TestBackend>) {
         files: 1,
         total_bytes: 1000,
     };
-    assert!(matches!(
+    assert_matches!(
         sandbox.collect("/tmp", one_file).await,
         Err(BackendError::Refused(_))
-    ));
+    );
     let two_bytes = CollectLimits {
         files: 10,
         total_bytes: 2,
     };
-    assert!(matches!(
+    assert_matches!(
         sandbox.collect("/tmp", two_bytes).await,
         Err(BackendError::Refused(_))
-    ));
+    );
     sandbox.reset_work(&[]).await.unwrap();
     let mut sparse = keeping(action(&["make", "sparse"]));
     sparse.limits.file_bytes = 16 << 20;
@@ -276,10 +277,10 @@ pub(crate) async fn collections_are_bounded(test_backend: Arc<TestBackend>) {
         files: 10,
         total_bytes: 10 << 20,
     };
-    assert!(matches!(
+    assert_matches!(
         sandbox.collect("/tmp", ten).await,
         Err(BackendError::Refused(_))
-    ));
+    );
     assert_eq!(
         sandbox.collect("/tmp", COLLECT).await.unwrap()[0].len,
         12 << 20

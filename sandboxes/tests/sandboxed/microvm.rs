@@ -5,6 +5,7 @@
 //! These tests need the output of `deploy/microvm/build`, in `GAVEL_MICROVM` or its default
 //! directory.
 
+use std::assert_matches;
 use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::Write;
@@ -301,7 +302,7 @@ fn lost_when_killed(kills_launcher: bool) {
     let backend = MicroVmBackend::new(&config()).unwrap();
     runtime().block_on(async {
         let (result, _) = kill_during_run(&backend, directory.path(), kills_launcher).await;
-        assert!(matches!(result, Err(BackendError::Lost(_))), "{result:?}");
+        assert_matches!(result, Err(BackendError::Lost(_)));
         assert_eq!(machines(), BTreeSet::new());
         // The next sandbox is not affected.
         let mut sandbox = backend.prepare(SLOT).await.unwrap();

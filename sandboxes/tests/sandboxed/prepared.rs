@@ -1,6 +1,7 @@
 //! Tests of precompiled toolchain files in native sandboxes. They are built once, shared by all
 //! programs and read-only.
 
+use std::assert_matches;
 use std::path::Path;
 use std::process::Command;
 use std::sync::Arc;
@@ -207,10 +208,7 @@ fn full_disk_disables_only_precompilation() {
         let backend = &*backend;
         let toolchain = toolchain_from(backend, &large).await;
         let failed = build_missing(&prepared, &toolchain, backend).await;
-        assert!(
-            matches!(failed, Err(PrecompileError::Keep { .. })),
-            "{failed:?}"
-        );
+        assert_matches!(failed, Err(PrecompileError::Keep { .. }));
         assert!(names(&directory).is_empty(), "its room is free again");
         let program = toolchain.single_source("echo works");
         let output = printed(backend, &prepared.apply_to(&toolchain), &program).await;

@@ -124,7 +124,7 @@ pub(super) fn closest<'a>(
     runs: impl Iterator<Item = &'a RunReport>,
 ) -> Option<(&'a RunReport, Duration)> {
     // The report has the highest limit, and those of the testcases are in proportion to it.
-    let unit = Duration::from_secs(3600);
+    let unit = Duration::from_hours(1);
     let highest = package
         .highest_time_limit(unit)
         .max(Duration::from_nanos(1));

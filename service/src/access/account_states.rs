@@ -20,7 +20,7 @@ use crate::operations::audit::{self, Subject};
 use crate::{Caller, Refusal, Role};
 
 /// Basic credentials come with every request, so most sign-ins are not recorded.
-const RECORD_INTERVAL: Duration = Duration::from_secs(600);
+const RECORD_INTERVAL: Duration = Duration::from_mins(10);
 /// The wait after a failure, such as a broker that is down.
 const RETRY_INTERVAL: Duration = Duration::from_secs(20);
 

@@ -29,7 +29,7 @@ const PREFIX: &str = "gvw_";
 const INVALID: Refusal = Refusal::Unauthorized("this watch token is not valid");
 const PURPOSE: &str = "watch tokens";
 /// Outlasts a long queue. A token cannot be revoked, so it lasts no longer.
-const LIFETIME: Duration = Duration::from_secs(3600);
+const LIFETIME: Duration = Duration::from_hours(1);
 
 /// Shows the owner's view of one submission or run, and permits nothing else.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]

@@ -72,11 +72,7 @@ impl Editing {
     }
 
     pub(super) fn remove_team(&mut self, id: &TeamId) -> Result<(), Refusal> {
-        self.new
-            .teams
-            .remove(id)
-            .then_some(())
-            .ok_or(Refusal::NoSuch("team"))
+        self.new.teams.remove(id).ok_or(Refusal::NoSuch("team"))
     }
 
     /// Applies a request that only changes who sees the results. Returns false for any other.

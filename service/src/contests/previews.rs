@@ -67,7 +67,7 @@ impl PreviewBody {
             Some("extend") => self.by.as_deref().and_then(parse_human_duration).is_some(),
             _ => self.by.is_none(),
         };
-        is_valid.then_some(()).ok_or_else(|| {
+        is_valid.ok_or_else(|| {
             Refusal::invalid("by belongs to the action extend, and must be like 15m")
         })
     }

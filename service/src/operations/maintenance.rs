@@ -18,7 +18,7 @@ use crate::{Refusal, Service};
 use supervision::jobs::{Job, Next, PassError, Schedule};
 
 /// The first pass is at most this long after the start, for servers that restart often.
-const FIRST_PASS: Duration = Duration::from_secs(300);
+const FIRST_PASS: Duration = Duration::from_mins(5);
 /// The versions of each problem that are kept even if they are old and unused.
 const NEWEST_VERSIONS: usize = 10;
 /// A smaller database is not compacted for being sparse.
@@ -30,7 +30,7 @@ const MEASURING_PAUSE_FACTOR: u32 = 20;
 /// The pause after a compaction doubles from the first of these to the second, while the disk
 /// stays full.
 const FIRST_RETRY: Duration = Duration::from_secs(4);
-const LONGEST_RETRY: Duration = Duration::from_secs(300);
+const LONGEST_RETRY: Duration = Duration::from_mins(5);
 
 /// The regular maintenance. Versions of problems are deleted only while this process is on duty.
 #[derive(Clone)]
@@ -159,14 +159,14 @@ impl Service {
         let mut expired = Vec::new();
         let mut is_at_risk = false;
         for problem in inventory.problems() {
-            for pair in inventory
+            for &[newer, version] in inventory
                 .versions(problem)
-                .windows(2)
+                .array_windows()
                 .skip(NEWEST_VERSIONS - 1)
             {
-                match inventory.last_operation(problem, pair[0]) {
+                match inventory.last_operation(problem, newer) {
                     Some(successor) if successor.at < replaced_before => {
-                        expired.push((problem, pair[1]));
+                        expired.push((problem, version));
                     }
                     Some(successor) if successor.at < by_clock => is_at_risk = true,
                     _ => {}

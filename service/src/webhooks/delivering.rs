@@ -18,9 +18,9 @@ use crate::Service;
 use crate::access::random_bytes;
 
 /// The range in which the retry delay grows by a factor of 1.5.
-const PAUSES: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(300));
+const PAUSES: (Duration, Duration) = (Duration::from_secs(1), Duration::from_mins(5));
 /// The retry delay after a day of failures. It grows to this in proportion to their duration.
-const LONGEST_PAUSE: Duration = Duration::from_secs(3600);
+const LONGEST_PAUSE: Duration = Duration::from_hours(1);
 /// The number of per-request webhooks of a tenant whose status 410 is remembered.
 const MAX_DISABLED: usize = 10_000;
 /// The maximum number of pending deliveries per tenant, about a kilobyte each. Further events

@@ -19,7 +19,7 @@ use crate::views::times;
 
 /// The pause after a status that indicates overload, if the response has no `Retry-After`.
 const OVERLOAD_PAUSE: Duration = Duration::from_secs(1);
-const MAX_PAUSE: Duration = Duration::from_secs(86_400);
+const MAX_PAUSE: Duration = Duration::from_hours(24);
 
 /// A tenant's webhook, or a URL of per-request webhooks.
 pub(super) struct Endpoint {

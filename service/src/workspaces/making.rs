@@ -317,7 +317,7 @@ fn check(profiles: &[String], options: &StartOptions) -> Result<(), Refusal> {
     ];
     rules
         .into_iter()
-        .try_for_each(|(holds, rule)| holds.then_some(()).ok_or_else(|| Refusal::invalid(rule)))?;
+        .try_for_each(|(holds, rule)| holds.ok_or_else(|| Refusal::invalid(rule)))?;
     check_files(&options.files)
 }
 

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 /// The name of the contest, by which a later run finds it again.
 pub(super) const NAME: &str = "Gavel Demo Finals";
 /// How long ago it started.
-pub(super) const ELAPSED: Duration = Duration::from_secs(2 * 3600);
+pub(super) const ELAPSED: Duration = Duration::from_hours(2);
 
 const TEAMS: [(&str, &str); 30] = [
     ("otters", "Overflowing Otters"),

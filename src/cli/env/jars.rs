@@ -12,7 +12,7 @@ use super::items::Kind;
 use super::tree;
 
 const MAX_JAR_BYTES: u64 = 512 << 20;
-const DOWNLOAD_TIMEOUT: Duration = Duration::from_secs(600);
+const DOWNLOAD_TIMEOUT: Duration = Duration::from_mins(10);
 
 impl Builder<'_> {
     pub(super) fn install_jars(&mut self) -> anyhow::Result<()> {

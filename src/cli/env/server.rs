@@ -19,7 +19,7 @@ use crate::client::key;
 
 const PATH: &str = "/api/v1/environments";
 /// How long the command waits for the first judgehost to fetch and test an environment.
-const TEST_TIMEOUT: Duration = Duration::from_secs(900);
+const TEST_TIMEOUT: Duration = Duration::from_mins(15);
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// The list in a server.

@@ -1,5 +1,6 @@
 //! Compares the text that contestants see with what the author wrote.
 
+use std::assert_matches;
 use std::fs;
 
 use proptest::prelude::*;
@@ -168,7 +169,7 @@ fn images_may_be_data_urls() {
     let source = format!("![]({url}) <img src=\"{url}\">");
     let all = statements_of(&[("problem.en.md", source.as_bytes())]);
     let (name, file) = all.linked.first_key_value().unwrap();
-    assert!(matches!(&file.content, LinkedFileContent::Made(svg) if **svg == *b"<svg></svg>"));
+    assert_matches!(&file.content, LinkedFileContent::Made(svg) if **svg == *b"<svg></svg>");
     let html = all.by_language["en"].html.as_ref().unwrap();
     assert_eq!(html.matches(&format!("src=\"/files/{name}\"")).count(), 2);
 }

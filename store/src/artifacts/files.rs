@@ -173,6 +173,8 @@ pub(super) fn remove_file(path: PathBuf) -> Result<(), StoreError> {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     #[test]
@@ -190,7 +192,7 @@ mod tests {
         }
         fs::write(artifact_path(dir.path(), &hashes[1]), b"other").unwrap();
         let changed = files.read(&hashes[1]);
-        assert!(matches!(changed, Err(StoreError::ArtifactContent { .. })));
+        assert_matches!(changed, Err(StoreError::ArtifactContent { .. }));
         for hash in hashes.iter().chain(&hashes) {
             files.remove(hash).unwrap();
             assert_eq!(files.read(hash).unwrap(), None);

@@ -15,7 +15,7 @@ use supervision::jobs::{Job, Next, PassError, Schedule};
 const ROUND_INTERVAL: Duration = Duration::from_secs(1);
 const PROBE_INTERVAL: Duration = Duration::from_secs(5);
 /// One shard is listed in this interval, and so all of them in under two days.
-const SWEEP_INTERVAL: Duration = Duration::from_secs(600);
+const SWEEP_INTERVAL: Duration = Duration::from_mins(10);
 const DELETIONS_PER_ROUND: usize = 1000;
 
 #[derive(Clone)]

@@ -175,6 +175,8 @@ impl CheckpointFile {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     #[derive(Encode, Decode)]
@@ -213,7 +215,7 @@ mod tests {
         };
         assert_eq!(decode::<Checkpoint>(&second).unwrap(), doubting);
         let refused = decode::<Earlier<2>>(&encode(&checkpoint).unwrap());
-        assert!(matches!(refused, Err(CodecError::Version(3))));
+        assert_matches!(refused, Err(CodecError::Version(3)));
     }
 
     #[test]

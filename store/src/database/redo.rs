@@ -303,6 +303,7 @@ fn number(bytes: &[u8]) -> usize {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
     use std::path::PathBuf;
 
     use super::*;
@@ -400,6 +401,6 @@ mod tests {
         bytes[..4].copy_from_slice(&checksum.to_le_bytes());
         std::fs::write(&path, &bytes).expect("it writes");
         let error = super::read(dir.path()).unwrap_err();
-        assert!(matches!(error, StoreError::Codec(CodecError::Version(2))));
+        assert_matches!(error, StoreError::Codec(CodecError::Version(2)));
     }
 }

@@ -41,7 +41,7 @@ impl Records {
             let replaced = self.known(&set.kind, &set.key)?;
             added = added.saturating_sub(replaced.as_ref().map_or(0, size));
         }
-        self.fits(added).then_some(()).ok_or(RecordError::DiskFull)
+        self.fits(added).ok_or(RecordError::DiskFull)
     }
 
     fn fits(&self, added: u64) -> bool {

@@ -1,5 +1,7 @@
 //! Records in a real store.
 
+use std::assert_matches;
+
 use judging::ids::Timestamp;
 use supervision::clock::ManualClock;
 use supervision::{Faults, Supervision};
@@ -43,7 +45,7 @@ async fn records_survive_a_restart_and_use_no_sequence_number() {
         .await
         .unwrap();
     let refused = records.set(&future().key([&"d"]), &long.repeat(2)).await;
-    assert!(matches!(refused, Err(RecordError::TooLarge)));
+    assert_matches!(refused, Err(RecordError::TooLarge));
     store.close();
 
     let store = open(dir.path());

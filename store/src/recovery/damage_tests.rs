@@ -7,6 +7,7 @@ mod segment_ends;
 mod trials;
 mod wrong_snapshots;
 
+use std::assert_matches;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::{fs, io};
@@ -82,7 +83,7 @@ async fn an_older_copy_of_the_database_is_refused() {
     store.close();
     fs::remove_dir_all(data.join("store")).unwrap();
     copy(&older, &data.join("store"));
-    assert!(matches!(try_open(&data), Err(StoreError::Damaged { .. })));
+    assert_matches!(try_open(&data), Err(StoreError::Damaged { .. }));
     let report = StoppedStore::lock(&data).unwrap().check(&()).unwrap();
     assert!(report.lost.records, "{report:?}");
 }
@@ -93,7 +94,7 @@ async fn files_without_a_database_are_refused_and_a_replica_starts_empty() {
     let data = fixture.stopped();
     fs::write(data.join("store/db"), "").unwrap();
     fs::remove_file(data.join("store.checkpoint")).unwrap();
-    assert!(matches!(try_open(&data), Err(StoreError::Damaged { .. })));
+    assert_matches!(try_open(&data), Err(StoreError::Damaged { .. }));
     let config = StoreConfig {
         is_replica: true,
         ..StoreConfig::new(&data)
@@ -123,13 +124,13 @@ async fn damaged_page_found_at_run_time_escalates_and_fails_the_next_open() {
     );
     let store = store.unwrap();
     flip(&data.join("store/db"), fixture::marker(41).as_bytes());
-    assert!(matches!(
+    assert_matches!(
         store.submission(nth_submission_id(41)),
         Err(StoreError::Damaged { .. })
-    ));
+    );
     assert!(escalated.load(Ordering::SeqCst));
     store.close();
-    assert!(matches!(try_open(&data), Err(StoreError::Damaged { .. })));
+    assert_matches!(try_open(&data), Err(StoreError::Damaged { .. }));
 }
 
 /// Restores an export, and changes the store whenever the export passes on a file.
@@ -152,7 +153,7 @@ impl ExportSink for Disturbing<'_> {
         if self.next < SUBMISSIONS + 10 {
             let mut other = Discard;
             let second = self.store.export_all(&mut other);
-            assert!(matches!(second, Err(StoreError::ExportRunning)));
+            assert_matches!(second, Err(StoreError::ExportRunning));
             runtime.block_on(delete_everything(self.store));
             runtime.block_on(append(self.store, self.next..self.next + 1));
             self.next += 1;
@@ -194,10 +195,10 @@ async fn an_export_is_consistent_while_submissions_are_added_and_deleted() {
     let exported = std::thread::scope(|scope| scope.spawn(|| store.export_all(&mut sink)).join());
     exported.unwrap().unwrap();
     sink.loader.finish().unwrap();
-    assert!(matches!(
+    assert_matches!(
         crate::ensure_no_interrupted_restore_or_recovery(&target),
         Err(StoreError::Interrupted { .. })
-    ));
+    );
     restoring.complete().unwrap();
     drop(restoring);
     let report = StoppedStore::lock(&target).unwrap().check(&()).unwrap();
@@ -228,7 +229,7 @@ async fn missing_artifact_fails_exports_until_recovery_and_is_restored_by_resubm
     fs::remove_file(crate::artifact_path(&data, &hash)).unwrap();
     let stopped = StoppedStore::lock(&data).unwrap();
     let exported = stopped.export(&mut Discard, &());
-    assert!(matches!(exported, Err(StoreError::Damaged { .. })));
+    assert_matches!(exported, Err(StoreError::Damaged { .. }));
     let (report, _) = stopped.recover(Timestamp(1), |_| None, &()).unwrap();
     assert_eq!(
         Vec::from_iter(report.lost.files),

@@ -1,5 +1,7 @@
 //! Tests of a store that replicates an external log.
 
+use std::assert_matches;
+
 use judging::amendments::{Action, Amendment};
 use judging::ids::Timestamp;
 use judging::verdicts::Verdict;
@@ -272,7 +274,7 @@ async fn judging_on_another_host_is_shown_until_the_verdict() {
         .apply_replicated_entries(vec![verdict])
         .await
         .expect("it folds");
-    assert!(matches!(state(&store), SubmissionState::Judged(_)));
+    assert_matches!(state(&store), SubmissionState::Judged(_));
     assert!(!store.record_remote_progress(&started(2)), "it comes late");
     assert_eq!(store.remote_progress(nth_submission_id(1)), []);
 

@@ -19,7 +19,7 @@ pub(crate) struct Kept {
 
 /// How long an unreferenced artifact is protected. The event that refers to it normally arrives
 /// within seconds.
-const KEPT_FOR: Duration = Duration::from_secs(3600);
+const KEPT_FOR: Duration = Duration::from_hours(1);
 
 impl Kept {
     pub(crate) fn new(database: &Database) -> Result<Self, StoreError> {

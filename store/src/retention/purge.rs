@@ -97,6 +97,8 @@ impl Store {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use judging::events::Event;
     use judging::verdicts::Verdict;
 
@@ -131,7 +133,7 @@ mod tests {
         assert_eq!(store.delete_before(Timestamp(i64::MAX), 1).await, 1);
         assert_eq!(store.records(None).unwrap(), []);
         let noted = store.duplicates_and_deletions_after(None).unwrap();
-        assert!(matches!(noted[..], [(repeated, Some(_))] if repeated == nth_submission_id(2)));
+        assert_matches!(noted[..], [(repeated, Some(_))] if repeated == nth_submission_id(2));
         store
             .expire(vec![Removal::Repetition(nth_submission_id(2))])
             .await;

@@ -147,6 +147,8 @@ pub(crate) fn decode_payload<T: Decode<()>>(payload: &[u8]) -> Result<T, CodecEr
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
     use proptest::prelude::*;
 
@@ -197,26 +199,20 @@ mod tests {
             size: 1,
         })
         .expect("it encodes");
-        assert!(matches!(decode::<V1>(&new), Err(CodecError::Version(2))));
+        assert_matches!(decode::<V1>(&new), Err(CodecError::Version(2)));
     }
 
     #[test]
     fn oversized_length_is_refused_without_allocating() {
         let payload = [0xfd, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x7f];
-        assert!(matches!(
-            decode_payload::<V1>(&payload),
-            Err(CodecError::Decode(_))
-        ));
+        assert_matches!(decode_payload::<V1>(&payload), Err(CodecError::Decode(_)));
     }
 
     #[test]
     fn trailing_bytes_are_refused() {
         let mut payload = vec![1, b'a'];
         payload.push(0);
-        assert!(matches!(
-            decode_payload::<V1>(&payload),
-            Err(CodecError::Trailing(1))
-        ));
+        assert_matches!(decode_payload::<V1>(&payload), Err(CodecError::Trailing(1)));
     }
 
     proptest! {

@@ -454,6 +454,8 @@ pub(crate) fn judgement_from(
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     #[test]
@@ -461,13 +463,13 @@ mod tests {
         for (code, verdict) in VERDICTS.iter().enumerate() {
             assert_eq!(usize::from(to_code(&VERDICTS, verdict)), code);
         }
-        assert!(matches!(
+        assert_matches!(
             verdict_from(8),
             Err(CodecError::Field {
                 field: "verdict",
                 value: 8
             })
-        ));
+        );
         // A match without a wildcard: a new verdict does not compile until it has a code.
         let known = |verdict: Verdict| match verdict {
             Verdict::Ac | Verdict::Wa | Verdict::Tle | Verdict::Mle => true,

@@ -192,7 +192,7 @@ mod tests {
         let intake = Intake::default();
         std::thread::scope(|scope| {
             scope.spawn(|| assert!((0..3).all(|_| push(&intake, 1))));
-            assert_eq!(intake.await_many(3, Duration::from_secs(3600)), 3);
+            assert_eq!(intake.await_many(3, Duration::from_hours(1)), 3);
         });
         assert_eq!(intake.await_many(4, Duration::from_millis(1)), 3);
         assert_eq!(taken(&intake), 3);

@@ -95,7 +95,7 @@ impl Caller {
             }
             let has_ended = view.get("error").or(view.get("result")).is_some();
             assert!(
-                !has_ended && began.elapsed() < Duration::from_secs(120),
+                !has_ended && began.elapsed() < Duration::from_mins(2),
                 "{view}"
             );
             std::thread::sleep(Duration::from_millis(50));

@@ -121,7 +121,7 @@ impl Client {
         let request = request
             .config()
             .proxy(None)
-            .timeout_global(Some(Duration::from_secs(240)));
+            .timeout_global(Some(Duration::from_mins(4)));
         Box::new(BufReader::new(
             request.build().call().unwrap().into_body().into_reader(),
         ))

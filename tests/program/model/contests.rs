@@ -170,7 +170,7 @@ impl World {
         self.act(
             "extend",
             index,
-            ScheduleAction::Extend(Duration::from_secs(7200)),
+            ScheduleAction::Extend(Duration::from_hours(2)),
             Running,
         )?;
         for Listing { problem, right } in contest.listings {

@@ -52,7 +52,7 @@ fn in_mid_run(server: &Server) -> Vec<String> {
 
 /// Waits for the verdicts and asserts that each submission has exactly one.
 fn one_verdict(server: &Server, ids: &[String], what: &str) {
-    let deadline = Instant::now() + Duration::from_secs(240);
+    let deadline = Instant::now() + Duration::from_mins(4);
     for id in ids {
         let read = || get(server.url(), &format!("/api/v1/submissions/{id}")).json();
         while read()["status"] != "done" {

@@ -12,7 +12,7 @@ use crate::common::waiting::{until, within};
 
 const MIB: u64 = 1 << 20;
 /// The pause between two measurements grows with the load of the machine.
-const TIMEOUT: Duration = Duration::from_secs(120);
+const TIMEOUT: Duration = Duration::from_mins(2);
 
 #[test]
 fn the_status_has_the_size_and_the_growth_of_all_files() {

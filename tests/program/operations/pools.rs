@@ -247,7 +247,7 @@ fn a_pool_never_uses_more_memory_than_its_budget() {
         get(server.url(), &format!("/api/v1/submissions/{id}")).json()["status"] == "done"
     };
     let mut max = 0;
-    within("the verdicts", Duration::from_secs(120), || {
+    within("the verdicts", Duration::from_mins(2), || {
         let pool = pool(&server, "container");
         let used = pool["memoryUsedBytes"].as_u64().unwrap();
         assert!(

@@ -49,7 +49,7 @@ fn systemd_is_told_of_readiness_liveness_and_the_stop() {
     let path = dir.path().join("notify");
     let manager = UnixDatagram::bind(&path).unwrap();
     manager
-        .set_read_timeout(Some(Duration::from_secs(120)))
+        .set_read_timeout(Some(Duration::from_mins(2)))
         .unwrap();
     // The socket queues only a few messages, so it is read while the server starts.
     let (sender, received) = std::sync::mpsc::channel();

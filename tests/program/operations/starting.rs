@@ -132,7 +132,7 @@ fn journal_has_priorities_and_one_line_for_missing_languages() {
     let mut server = serve.spawn().unwrap();
     let read = || fs::read_to_string(&log).unwrap();
     let logged = std::panic::catch_unwind(|| {
-        within("the languages are tested", Duration::from_secs(120), || {
+        within("the languages are tested", Duration::from_mins(2), || {
             read().contains(r#""languages":"absent missing""#)
         });
     });

@@ -1,5 +1,6 @@
 //! Programs that hang, and clients that disconnect.
 
+use std::assert_matches;
 use std::io::{Read, Write};
 use std::net::{Shutdown, TcpStream};
 use std::time::{Duration, Instant};
@@ -55,7 +56,7 @@ fn a_preempted_run_restarts_without_the_files_of_its_first_attempt() {
         .text;
     let mut lines = metrics.lines();
     let stopped = lines.find_map(|line| line.strip_prefix("gavel_runs_stopped_total "));
-    assert!(matches!(stopped, Some("1" | "2" | "3")), "{stopped:?}");
+    assert_matches!(stopped, Some("1" | "2" | "3"));
 }
 
 /// Sends a request without reading the response. Returns the connection and the id of the new run.

@@ -118,7 +118,7 @@ impl Judge {
     fn await_prepared(&self, name: &str) {
         let directory = self.server.data().join("prepared/container");
         let prefix = format!("{}.{name}.", self.language);
-        within(name, Duration::from_secs(540), || {
+        within(name, Duration::from_mins(9), || {
             let mut names = fs::read_dir(&directory)
                 .unwrap()
                 .map(|it| it.unwrap().file_name().into_string().unwrap());

@@ -104,7 +104,7 @@ fn submit_source(server: &Server, problem: &str, language: &str, source: &str) -
 
 fn result(server: &Server, path: &str) -> Value {
     let read = || get(server.url(), &format!("{path}?wait=10")).json();
-    within("a verdict", Duration::from_secs(900), || {
+    within("a verdict", Duration::from_mins(15), || {
         read()["status"] == "done"
     });
     read()

@@ -70,7 +70,7 @@ fn verdict(server: &Server, language: &str, source: &str) -> Value {
         "/api/v1/submissions/{}",
         response.json()["id"].as_str().unwrap()
     );
-    let max_wait = Instant::now() + Duration::from_secs(120);
+    let max_wait = Instant::now() + Duration::from_mins(2);
     while Instant::now() < max_wait {
         let submission = get(server.url(), &path).json();
         if submission["verdict"].is_string() || submission["judgement"]["verdict"].is_string() {

@@ -23,7 +23,7 @@ fn start(options: Options, spreads: bool) -> Server {
     );
     within(
         "the toolchains are prepared",
-        Duration::from_secs(600),
+        Duration::from_mins(10),
         || {
             let text = get(server.url(), "/api/v1/languages").text;
             !text.contains("\"testing\"") && !text.contains("\"preparing\":true")

@@ -15,7 +15,7 @@ use crate::common::http::{get, post};
 use crate::common::server::{Options, Server};
 use crate::common::waiting::within;
 
-const WAIT_TIMEOUT: Duration = Duration::from_secs(600);
+const WAIT_TIMEOUT: Duration = Duration::from_mins(10);
 
 /// How the server with both techniques compiled a source.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

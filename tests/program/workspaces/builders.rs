@@ -66,10 +66,7 @@ pub(super) fn race(fixture: &WorkspaceFixture, mut body: Value) -> Value {
     let mut feed = Feed::connect(fixture.url());
     feed.send(&json!({"type": "subscribe", "payload": {"jobId": made.json()["jobId"]}}));
     loop {
-        let mut next = feed
-            .next_within(Duration::from_secs(120))
-            .flatten()
-            .unwrap();
+        let mut next = feed.next_within(Duration::from_mins(2)).flatten().unwrap();
         print!("{}", next["payload"]["data"].as_str().unwrap_or_default());
         if next["type"] == "job_completed" {
             return next["payload"].take();

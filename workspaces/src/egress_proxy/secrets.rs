@@ -18,7 +18,7 @@ impl Secret {
                 .name
                 .chars()
                 .all(|it| it.is_ascii_lowercase() || it.is_ascii_digit() || it == '-');
-        let named = is_name.then_some(()).ok_or(io::Error::other(
+        let named = is_name.ok_or(io::Error::other(
             "the name may contain only lowercase letters, digits and -, and must not be gavel",
         ));
         named

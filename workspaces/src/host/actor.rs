@@ -19,7 +19,7 @@ use crate::state::{Reason, Workspace, WorkspaceHead, until};
 /// Orders are handled immediately, so a small mailbox is enough.
 const MAILBOX: usize = 32;
 /// How long the screen of an ended workspace is kept.
-const LINGERS: Duration = Duration::from_secs(120);
+const LINGERS: Duration = Duration::from_mins(2);
 
 #[derive(Message)]
 #[rtype(result = "Result<Vec<Workspace>, Refused>")]

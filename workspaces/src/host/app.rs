@@ -19,7 +19,7 @@ const SECOND: Duration = Duration::from_secs(1);
 /// A changed app must outlive its first response by this long.
 const TRIAL: Duration = SECOND;
 /// An app that has run for this long gets all of its restarts back.
-const STABLE_AFTER: Duration = Duration::from_secs(600);
+const STABLE_AFTER: Duration = Duration::from_mins(10);
 
 /// When a session leader exits, the kernel sends `SIGHUP` to the terminal's foreground process
 /// group. This shell leads the session, runs the command as a job, and returns to the foreground

@@ -11,7 +11,7 @@ use parking_lot::Mutex;
 
 pub(super) const MAX_ENTRY_BYTES: usize = 64 << 20;
 const MAX_TOTAL_BYTES: usize = 256 << 20;
-const LASTS: Duration = Duration::from_secs(3600);
+const LASTS: Duration = Duration::from_hours(1);
 
 /// The tenant, the profile name, and the hash of the prompt and files.
 pub(super) type Key = (TenantId, String, ContentHash);

@@ -25,7 +25,7 @@ use crate::profiles::Finish;
 use crate::state::{Reason, State, until};
 
 /// The total time allowed for queueing, creating the sandbox and cloning the repository.
-const START_WITHIN: Duration = Duration::from_secs(900);
+const START_WITHIN: Duration = Duration::from_mins(15);
 const TICK: Duration = Duration::from_secs(1);
 
 /// A future that the members of a group share. It is cancelled when the last of them drops it.

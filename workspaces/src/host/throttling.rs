@@ -11,7 +11,7 @@ use super::Shared;
 use super::running::Running;
 
 /// No timeout grows by more than this.
-pub(super) const MAX_WITHHELD: Duration = Duration::from_secs(3600);
+pub(super) const MAX_WITHHELD: Duration = Duration::from_hours(1);
 pub(super) const SAMPLE_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Measures the time that counts for a workspace.

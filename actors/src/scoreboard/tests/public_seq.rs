@@ -87,7 +87,7 @@ async fn frozen_verdicts_count_from_the_thaw() {
     fixture.shows_seq(0);
     fixture.append(vec![undo(1, "ignore")]).await;
     fixture.shows_seq(1);
-    fixture.clock.advance(Duration::from_secs(24 * 3600));
+    fixture.clock.advance(Duration::from_hours(24));
     fixture.shows_seq(4);
 }
 

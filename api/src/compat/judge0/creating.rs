@@ -13,7 +13,7 @@ use super::{Call, CompatResult, Failure, error, refused};
 use gavel_service::RunDraft;
 
 /// After this timeout, `wait=true` returns the current status.
-const WAIT_TIMEOUT: Duration = Duration::from_secs(600);
+const WAIT_TIMEOUT: Duration = Duration::from_mins(10);
 
 /// How long the rest of a partly admitted batch is retried. Clients expect all or nothing.
 const FOR_THE_REST: Duration = Duration::from_secs(4);
@@ -106,6 +106,5 @@ pub(super) async fn batch(mut call: Call) -> CompatResult {
 fn check_queue_size(call: &Call, more: usize) -> Result<(), Failure> {
     let fits = call.foreign.service().runs().unfinished_count(&call.caller) + more
         <= call.foreign.settings.number("max_queue_size") as usize;
-    fits.then_some(())
-        .ok_or_else(|| error(503, "queue is full"))
+    fits.ok_or_else(|| error(503, "queue is full"))
 }

@@ -23,7 +23,7 @@ use crate::middleware::connections;
 use crate::middleware::identity::Authenticated;
 
 /// How long an upload waits for its jobs.
-const MAX_WAIT: Duration = Duration::from_secs(300);
+const MAX_WAIT: Duration = Duration::from_mins(5);
 
 /// The version that an upload has put in use.
 #[derive(Serialize, ToSchema)]

@@ -9,7 +9,7 @@ use serde_json::Value;
 use crate::http_load::{Connection, get, post_with};
 
 /// How long any one step may take.
-const TIMEOUT: Duration = Duration::from_secs(240);
+const TIMEOUT: Duration = Duration::from_mins(4);
 pub(super) const RETRY_DELAY: Duration = Duration::from_millis(100);
 
 pub(super) struct Client {

@@ -1,5 +1,7 @@
 //! Warnings, the choice of replies, runs and the habits of client libraries.
 
+use std::assert_matches;
+
 use judging::submissions::Priority;
 use serde_json::{Value, json};
 
@@ -81,7 +83,7 @@ fn a_run_has_its_own_input_and_no_contest() {
         request.warnings,
         ["the field /contest is unknown or duplicated"]
     );
-    assert!(matches!(request.work, RequestedWork::Run(run) if run.spec.inputs[0].stdin == b"abc"));
+    assert_matches!(request.work, RequestedWork::Run(run) if run.spec.inputs[0].stdin == b"abc");
 }
 
 #[test]
@@ -100,7 +102,7 @@ fn a_nestjs_message_is_unwrapped_and_gets_one_reply() {
     assert_eq!(request.message_id, "a1b2");
     assert_eq!(submission(request).problem.as_str(), "hello");
     let run = json!({"pattern": "submit.run", "data": {"language": "bash", "source": "cat"}});
-    assert!(matches!(good(&sent(&run)).work, RequestedWork::Run(_)));
+    assert_matches!(good(&sent(&run)).work, RequestedWork::Run(_));
     let problem = parse_submission_request(&sent(&json!({"pattern": "a", "data": {}})), &bounds())
         .unwrap_err();
     assert_eq!(problem.pointer.as_deref(), Some("#/data/problem"));

@@ -1,5 +1,6 @@
 //! Tests that a transfer returns exactly the requested content or fails.
 
+use std::assert_matches;
 use std::collections::HashMap;
 use std::fs;
 use std::net::TcpListener;
@@ -190,13 +191,13 @@ async fn not_found_is_distinguished_from_a_failed_transfer() {
     let ask = || transfer.package(&package.id, package.hash);
     let wanted = TransferTarget::Package(package.hash);
     let error = ask().await.unwrap_err();
-    assert!(matches!(error, TransferError::NoGateway(what) if what == wanted));
+    assert_matches!(error, TransferError::NoGateway(what) if what == wanted);
     // The gateways become known later.
     fixture
         .gateways
         .send_replace(vec![one.url.clone(), other.url.clone()]);
     let error = ask().await.unwrap_err();
-    assert!(matches!(error, TransferError::NotFound(what) if what == wanted));
+    assert_matches!(error, TransferError::NotFound(what) if what == wanted);
     assert_eq!((one.asked(), other.asked()), (1, 1));
     let dead = {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
@@ -224,10 +225,7 @@ async fn not_found_is_distinguished_from_a_failed_transfer() {
         MockResponse::Whole(404, Vec::new(), Vec::new()),
     );
     fixture.gateways.send_replace(vec![stranger.url.clone()]);
-    assert!(matches!(
-        ask().await.unwrap_err(),
-        TransferError::Failed { .. }
-    ));
+    assert_matches!(ask().await.unwrap_err(), TransferError::Failed { .. });
 }
 
 #[tokio::test]
@@ -242,21 +240,18 @@ async fn a_package_that_does_not_fit_removes_no_other() {
     let transfer = TransferClient::new(config).unwrap();
     transfer.package(&small.id, small.hash).await.unwrap();
     let error = transfer.package(&large.id, large.hash).await.unwrap_err();
-    assert!(
-        matches!(
-            error,
-            TransferError::Full {
-                limit_bytes: 30_000,
-                ..
-            }
-        ),
-        "{error:?}"
+    assert_matches!(
+        error,
+        TransferError::Full {
+            limit_bytes: 30_000,
+            ..
+        }
     );
     assert!(transfer.has_package(small.hash));
     assert_eq!(fixture.in_cache("incoming"), 0);
     let escaping = ProblemId("../sum".to_owned());
     let error = transfer.package(&escaping, small.hash).await.unwrap_err();
-    assert!(matches!(error, TransferError::ProblemId(_)));
+    assert_matches!(error, TransferError::ProblemId(_));
 }
 
 #[tokio::test]
@@ -273,9 +268,7 @@ async fn artifact_with_a_wrong_hash_is_fetched_from_another_gateway() {
     assert_eq!((liar.asked(), good.asked()), (1, 2));
     let other = ContentHash::of(b"another");
     let error = transfer.fetch_artifact(other).await.unwrap_err();
-    assert!(
-        matches!(error, TransferError::NotFound(TransferTarget::Artifact(what)) if what == other)
-    );
+    assert_matches!(error, TransferError::NotFound(TransferTarget::Artifact(what)) if what == other);
 }
 
 #[tokio::test]
@@ -295,7 +288,7 @@ async fn a_snapshot_arrives_whole_or_not_at_all() {
         .download_snapshot(urls.clone(), "token".to_owned(), &to)
         .await
         .unwrap_err();
-    assert!(matches!(&error, TransferError::Failed { attempts, .. } if attempts.len() == 2));
+    assert_matches!(&error, TransferError::Failed { attempts, .. } if attempts.len() == 2);
     assert!(error.to_string().contains("an unknown format"), "{error}");
     assert_eq!(names(fixture.dir.path()), ["cache"]);
     let good = Gateway::of(

@@ -1,5 +1,6 @@
 //! Tests connecting to the broker, and the errors that an operator sees when it fails.
 
+use std::assert_matches;
 use std::time::{Duration, Instant};
 
 use cluster::broker::{Broker, BrokerConfig, BrokerError, BrokerState, ConnectionPurpose, Secret};
@@ -34,33 +35,24 @@ async fn refusal(urls: &[String]) -> BrokerError {
 async fn each_connection_failure_has_its_own_error() {
     let _together = together().await;
     let wrong = refusal(&[url_with(Some("gavel:hunter2"), None, "")]).await;
-    assert!(
-        matches!(wrong, BrokerError::Credentials { .. }),
-        "{wrong:?}"
-    );
+    assert_matches!(wrong, BrokerError::Credentials { .. });
     let wrong = refusal(&[url_with(None, None, "no-such-vhost")]).await;
-    assert!(
-        matches!(&wrong, BrokerError::Vhost { vhost, .. } if vhost == "no-such-vhost"),
-        "{wrong:?}"
-    );
+    assert_matches!(&wrong, BrokerError::Vhost { vhost, .. } if vhost == "no-such-vhost");
     let wrong = refusal(&[url_with(None, Some("no-such-host.invalid:5672"), "")]).await;
-    assert!(matches!(wrong, BrokerError::Host { .. }), "{wrong:?}");
+    assert_matches!(wrong, BrokerError::Host { .. });
     // A port that was free a moment ago.
     let free = std::net::TcpListener::bind("127.0.0.1:0")
         .unwrap()
         .local_addr()
         .unwrap();
     let wrong = refusal(&[url_with(None, Some(&free.to_string()), "")]).await;
-    assert!(matches!(wrong, BrokerError::Refused { .. }), "{wrong:?}");
+    assert_matches!(wrong, BrokerError::Refused { .. });
     let wrong = refusal(&[url().replacen("amqp://", "amqps://", 1)]).await;
-    assert!(matches!(wrong, BrokerError::Tls { .. }), "{wrong:?}");
+    assert_matches!(wrong, BrokerError::Tls { .. });
     // With several nodes, the most informative error is reported, and one working node is enough.
     let dead = url_with(None, Some(&free.to_string()), "");
     let wrong = refusal(&[dead.clone(), url_with(Some("gavel:hunter2"), None, "")]).await;
-    assert!(
-        matches!(wrong, BrokerError::Credentials { .. }),
-        "{wrong:?}"
-    );
+    assert_matches!(wrong, BrokerError::Credentials { .. });
     broker_at(&[dead, url()])
         .connect_once(ConnectionPurpose::Publish)
         .await
@@ -78,7 +70,7 @@ async fn connection_to_an_unresponsive_node_times_out() {
         "",
     )])
     .await;
-    assert!(matches!(error, BrokerError::Timeout { .. }), "{error:?}");
+    assert_matches!(error, BrokerError::Timeout { .. });
     assert!(
         begun.elapsed() < Duration::from_secs(8),
         "{:?}",
@@ -107,7 +99,7 @@ async fn connection_has_a_name_and_can_use_a_separate_password() {
     config.password = Some(Secret::new(password));
     let broker = Broker::new(config);
     let mut state = broker.state();
-    assert!(matches!(&*state.borrow(), BrokerState::Down { .. }));
+    assert_matches!(&*state.borrow(), BrokerState::Down { .. });
     let leader = broker.connect(ConnectionPurpose::Leader).await;
     let stream = broker.connect(ConnectionPurpose::Stream).await;
     assert_eq!(*state.borrow_and_update(), BrokerState::Up);
@@ -171,16 +163,13 @@ async fn tls_trusts_the_configured_authority_and_no_other() {
         .connect_once(ConnectionPurpose::Publish)
         .await
         .unwrap_err();
-    assert!(
-        matches!(error, BrokerError::Tls { .. } | BrokerError::NoRoots { .. }),
-        "{error:?}"
-    );
+    assert_matches!(error, BrokerError::Tls { .. } | BrokerError::NoRoots { .. });
     config.ca_file = Some("/nowhere/ca.pem".into());
     let error = Broker::new(config.clone())
         .connect_once(ConnectionPurpose::Publish)
         .await
         .unwrap_err();
-    assert!(matches!(error, BrokerError::CaFile { .. }), "{error:?}");
+    assert_matches!(error, BrokerError::CaFile { .. });
     config.ca_file = Some(ca.into());
     let info = Topology::default()
         .check_broker_compatibility(&Broker::new(config))

@@ -1,5 +1,6 @@
 //! Tests lost connections, resource alarms and unreachable brokers.
 
+use std::assert_matches;
 use std::collections::HashSet;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
@@ -91,19 +92,13 @@ async fn broker_alarm_and_its_end_are_reported_promptly() {
         .unwrap()
         .unwrap()
         .clone();
-    assert!(
-        matches!(&blocked, BrokerState::Blocked { reason } if reason.contains("memory")),
-        "{blocked:?}"
-    );
+    assert_matches!(&blocked, BrokerState::Blocked { reason } if reason.contains("memory"));
     let begun = Instant::now();
     let refused = fixture
         .publisher
         .publish(fixture.message("ev.x", "during"), TEST_TIMEOUT)
         .await;
-    assert!(
-        matches!(refused, Err(PublishError::Blocked(_))),
-        "{refused:?}"
-    );
+    assert_matches!(refused, Err(PublishError::Blocked(_)));
     assert!(
         begun.elapsed() < Duration::from_secs(5),
         "{:?}",
@@ -155,8 +150,5 @@ async fn publish_times_out_when_the_broker_is_unreachable() {
     );
     publisher.publish_transient(Default::default());
     let down = broker.state().borrow().clone();
-    assert!(
-        matches!(&down, BrokerState::Down { reason } if reason.contains("refuses connections")),
-        "{down:?}"
-    );
+    assert_matches!(&down, BrokerState::Down { reason } if reason.contains("refuses connections"));
 }

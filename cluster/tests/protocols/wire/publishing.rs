@@ -1,5 +1,6 @@
 //! Tests the publisher's guarantees.
 
+use std::assert_matches;
 use std::collections::HashSet;
 use std::time::{Duration, Instant};
 
@@ -225,10 +226,7 @@ async fn missing_exchange_does_not_affect_other_messages() {
         })),
     );
     for outcome in bad {
-        assert!(
-            matches!(&outcome, Err(PublishError::Unknown(reason)) if reason.contains("no exchange")),
-            "{outcome:?}"
-        );
+        assert_matches!(&outcome, Err(PublishError::Unknown(reason)) if reason.contains("no exchange"));
     }
     assert!(good.iter().all(Result::is_ok), "{good:?}");
     // Only its own channel was closed, not the connection.

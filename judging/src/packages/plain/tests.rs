@@ -2,6 +2,7 @@
 
 mod flat;
 
+use std::assert_matches;
 use std::os::unix::fs::{MetadataExt, PermissionsExt, symlink};
 
 use tempfile::TempDir;
@@ -176,10 +177,7 @@ fn converted_package_has_the_options_and_an_output_limit_that_fits_the_answers()
     fs::write(dir.path().join("1.out"), vec![b'7'; 9 << 20]).unwrap();
     let package = converted(&dir);
     assert_eq!(package.format, Format::V2025_09);
-    assert!(matches!(
-        package.time_limit,
-        TimeLimit::Given { limit: LIMIT, .. }
-    ));
+    assert_matches!(package.time_limit, TimeLimit::Given { limit: LIMIT, .. });
     assert_eq!(package.limits.output_bytes, 18 << 20);
     assert!(!package.limits.output_includes_stderr);
     assert!(package.testcases.iter().all(|it| it.flags.case_sensitive));

@@ -25,7 +25,7 @@ const REPLY_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Fails unless a condition for forking holds.
 pub(super) fn require(condition: bool) -> Result<()> {
-    condition.then_some(()).ok_or(ErrorKind::Unsupported.into())
+    condition.ok_or(ErrorKind::Unsupported.into())
 }
 
 /// A file that takes a parent's standard output, and its reading end if it is a pipe.

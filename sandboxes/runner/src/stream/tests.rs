@@ -1,5 +1,6 @@
 //! Tests of frames over a byte stream.
 
+use std::assert_matches;
 use std::os::fd::AsFd;
 
 use super::*;
@@ -64,8 +65,8 @@ fn frames_and_files_round_trip_however_the_stream_is_split() {
         let [(first, files), (second, none)] = messages.as_slice() else {
             panic!("{} messages", messages.len());
         };
-        assert!(matches!(first, Request::Cancel { through: 7 }));
-        assert!(matches!(second, Request::Cancel { through: 8 }));
+        assert_matches!(first, Request::Cancel { through: 7 });
+        assert_matches!(second, Request::Cancel { through: 8 });
         assert!(none.is_empty());
         let contents: Vec<_> = files.iter().map(content).collect();
         let expected = [

@@ -83,8 +83,7 @@ impl Locks {
         }
         control(&file, libc::F_SETOWN, mark())?;
         let fits = self.0.set(wanted);
-        fits.then_some(())
-            .ok_or_else(|| Error::from_raw_os_error(libc::ENOLCK))
+        fits.ok_or_else(|| Error::from_raw_os_error(libc::ENOLCK))
     }
 }
 

@@ -12,7 +12,7 @@ use walkdir::WalkDir;
 /// How much of each build is read into the page cache.
 const MAX_PRELOAD_BYTES: u64 = 512 << 20;
 /// The interval between searches for unused files.
-const CLEAN_INTERVAL: Duration = Duration::from_secs(600);
+const CLEAN_INTERVAL: Duration = Duration::from_mins(10);
 
 /// The locks that keep builds from being deleted.
 pub(super) struct PinnedBuilds {

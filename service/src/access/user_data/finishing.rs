@@ -22,7 +22,7 @@ use supervision::jobs::{Job, Next, PassError, Schedule};
 
 const INTERVAL: Duration = Duration::from_millis(250);
 /// A round empties the compile cache, and some clients withdraw every run.
-const WITHDRAWAL_ROUND_INTERVAL: Duration = Duration::from_secs(600);
+const WITHDRAWAL_ROUND_INTERVAL: Duration = Duration::from_mins(10);
 
 /// The erasures whose submissions are gone, each with the round that deletes its programs.
 type Rounds = HashMap<String, (Erasure, i64)>;

@@ -21,7 +21,7 @@ use crate::{Caller, Refusal, Service};
 /// How often open feeds get new events.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// How long a projection is kept without a reader, and how many such projections are kept.
-const IDLE_TIMEOUT: Duration = Duration::from_secs(600);
+const IDLE_TIMEOUT: Duration = Duration::from_mins(10);
 const MAX_IDLE: usize = 8;
 /// How many responses are built at once. Anyone can ask for a large one.
 const CONCURRENT_READS: usize = 2;

@@ -32,7 +32,7 @@ const INTERVAL: Duration = Duration::from_millis(500);
 /// The delay before a trial is repeated that no machine could complete.
 const TRIAL_RETRY_DELAY: Duration = Duration::from_secs(2);
 /// How often records are compared with the jobs on disk. It is longer than starting a job takes.
-const SWEEP_INTERVAL: Duration = Duration::from_secs(300);
+const SWEEP_INTERVAL: Duration = Duration::from_mins(5);
 
 /// Runs the import jobs of a process.
 #[derive(Clone)]

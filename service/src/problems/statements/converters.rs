@@ -31,7 +31,7 @@ const MEMORY_BYTES: u64 = 256 << 20;
 const PACKAGE_CPU: Duration = Duration::from_secs(30);
 const PACKAGE_BYTES: usize = 32 << 20;
 /// How long one attempt waits for a queued run.
-const QUEUE_TIMEOUT: Duration = Duration::from_secs(600);
+const QUEUE_TIMEOUT: Duration = Duration::from_mins(10);
 const DAY_MS: i64 = 86_400_000;
 
 /// What the converters of one package have used in one attempt.

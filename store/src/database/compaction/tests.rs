@@ -1,5 +1,6 @@
 //! Compaction of a store that is in use. The tests of the whole program have the crashes.
 
+use std::assert_matches;
 use std::cell::Cell;
 
 use judging::events::Event;
@@ -119,7 +120,7 @@ fn a_compaction_waits_for_an_export_and_refuses_a_second_one() {
     let export = Cell::new(Some(changes));
     let reports = Cell::new(0);
     let progress = OnProgress(|_: &str| {
-        assert!(matches!(store.compact(&()), Err(StoreError::Compaction(_))));
+        assert_matches!(store.compact(&()), Err(StoreError::Compaction(_)));
         reports.set(reports.get() + 1);
         append(&store, vec![submission_accepted_event(reports.get())]);
         if reports.get() == 4 {

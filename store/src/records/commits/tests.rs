@@ -1,5 +1,7 @@
 //! Commits in real stores.
 
+use std::assert_matches;
+
 use judging::records::commits::{AGGREGATE_REVISION_RECORDS, Condition};
 use judging::records::{CONTEST, RecordSet, RecordType};
 use uuid::Uuid;
@@ -84,7 +86,7 @@ async fn a_commit_fails_whole_if_an_aggregate_has_changed() {
     winner.commit().await.unwrap();
     unrelated.commit().await.unwrap();
     for loser in [writer, reader] {
-        assert!(matches!(loser.commit().await, Err(RecordError::Conflict)));
+        assert_matches!(loser.commit().await, Err(RecordError::Conflict));
     }
     assert_eq!(
         here.all_with_prefix(&NUMBERS.all()).unwrap(),

@@ -1,5 +1,6 @@
 //! Snapshots that match their checksum, but not the log.
 
+use std::assert_matches;
 use std::fs;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
@@ -99,7 +100,7 @@ async fn a_check_and_a_backup_report_a_wrong_snapshot_and_a_recovery_loses_nothi
         let stopped = StoppedStore::lock(&data).unwrap();
         assert_eq!(stopped.check(&()).unwrap().damage, [WRONG_SNAPSHOT]);
         let exported = stopped.export(&mut Discard, &());
-        assert!(matches!(exported, Err(StoreError::Damaged { .. })));
+        assert_matches!(exported, Err(StoreError::Damaged { .. }));
         let (report, _) = stopped.recover(Timestamp(1), |_| None, &()).unwrap();
         assert_eq!(report.lost, Losses::default());
         drop(stopped);
@@ -127,7 +128,7 @@ async fn a_backup_of_a_running_store_finds_a_wrong_snapshot_and_the_next_start_r
     };
     store.shared.with(vouch).unwrap();
     let exported = store.export_all(&mut Discard);
-    assert!(matches!(exported, Err(StoreError::Damaged { .. })));
+    assert_matches!(exported, Err(StoreError::Damaged { .. }));
     store.close();
     let store = open(dir.path());
     assert_eq!(store.event_log().read(0, 100_000).unwrap(), events);
@@ -152,7 +153,7 @@ async fn a_wrong_snapshot_whose_omitted_segment_is_gone_is_reported_as_damage() 
         checkpoint.doubts_snapshot = true;
     });
     let before = listing(&path);
-    assert!(matches!(try_open(&data), Err(StoreError::Damaged { .. })));
+    assert_matches!(try_open(&data), Err(StoreError::Damaged { .. }));
     assert!(listing(&path) == before, "the files are unchanged");
     let report = StoppedStore::lock(&data).unwrap().check(&()).unwrap();
     assert_ne!(report.lost, Losses::default());

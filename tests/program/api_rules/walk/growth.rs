@@ -38,7 +38,7 @@ impl Meter {
     /// Reads the counter once the work that earlier requests have started is done.
     fn rows_at_rest(&self) -> u64 {
         let mut last = self.rows_read();
-        within("the server rests", Duration::from_secs(120), || {
+        within("the server rests", Duration::from_mins(2), || {
             let before = std::mem::replace(&mut last, self.rows_read());
             last - before <= self.overhead
         });

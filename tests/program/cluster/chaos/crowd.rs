@@ -24,7 +24,7 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// The pause between attempts.
 const PAUSE: Duration = Duration::from_millis(100);
 /// The total time for which a client retries. It must never run out.
-const RETRY_TIMEOUT: Duration = Duration::from_secs(120);
+const RETRY_TIMEOUT: Duration = Duration::from_mins(2);
 /// The fraction of submissions that kill their judgehost.
 const POISONOUS: f64 = 0.01;
 

@@ -21,7 +21,7 @@ const FROZEN: Duration = Duration::from_secs(14);
 /// replica.
 const RECOVERED: Duration = Duration::from_secs(3);
 /// The timeout for all nodes to be running again.
-const WHOLE: Duration = Duration::from_secs(120);
+const WHOLE: Duration = Duration::from_mins(2);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Fault {

@@ -23,7 +23,7 @@ const MAX_UNKNOWN: usize = 3;
 /// The pause after a 503 or no response.
 const BACKOFF: Duration = Duration::from_millis(200);
 /// The timeout for progress. It includes the two minutes after which a lost job is issued again.
-const PROGRESS_TIMEOUT: Duration = Duration::from_secs(180);
+const PROGRESS_TIMEOUT: Duration = Duration::from_mins(3);
 
 /// The running clients. They stop when this is dropped.
 pub(super) struct Clients {

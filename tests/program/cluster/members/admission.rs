@@ -1,5 +1,7 @@
 //! A gateway refuses submissions because of the state of other members.
 
+use std::assert_matches;
+
 use serde_json::json;
 
 use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
@@ -62,10 +64,10 @@ fn no_rate_limit_is_multiplied_or_divided_by_the_number_of_gateways() {
         urls.map(|url| (0..99).take_while(|_| caller.role(url) != code).count())
     };
     let guesses = allowed(&Caller::basic("nobody", "wrong"), "too_many_logins");
-    assert!(matches!(guesses, [5, 0..=1]), "{guesses:?}");
+    assert_matches!(guesses, [5, 0..=1]);
     // Each wrong password was an unauthenticated request too.
     let requests = allowed(&Caller::default(), "rate_limited_address");
-    assert!(matches!(requests, [24..=25, 0..=12]), "{requests:?}");
+    assert_matches!(requests, [24..=25, 0..=12]);
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! Simultaneous requests about a contest at two gateways have the results that one server gives.
 //! No read waits for a change to arrive.
 
+use std::assert_matches;
 use std::sync::Barrier;
 
 use serde_json::{Value, json};
@@ -80,7 +81,7 @@ impl Pair<'_> {
         ];
         let statuses = self.race(&careful, both);
         let changed = self.read(&path);
-        assert!(matches!(statuses, [200, 412] | [412, 201]), "{statuses:?}");
+        assert_matches!(statuses, [200, 412] | [412, 201]);
         assert_eq!(changed["name"] == "New", statuses[0] == 200);
         assert_eq!(changed["teams"][0]["id"] == "late", statuses[1] == 201);
         let log = self.read(&format!("{path}/audit"));
@@ -101,7 +102,7 @@ impl Pair<'_> {
             &careful,
             [(&*edit, json!({"name": "New"})), (&*delete, Value::Null)],
         );
-        assert!(matches!(statuses, [200, 412] | [404, 204]), "{statuses:?}");
+        assert_matches!(statuses, [200, 412] | [404, 204]);
     }
 
     /// A question either prevents final results, or comes too late.
@@ -121,7 +122,7 @@ impl Pair<'_> {
             (&*finalise, Value::Null),
         ];
         let statuses = self.race(&self.jury.who, both);
-        assert!(matches!(statuses, [201, 409] | [409, 200]), "{statuses:?}");
+        assert_matches!(statuses, [201, 409] | [409, 200]);
     }
 
     /// A contest never gets a problem that is deleted at the same moment.
@@ -138,7 +139,7 @@ impl Pair<'_> {
             (&*delete, Value::Null),
         ];
         let statuses = self.race(&self.jury.who, both);
-        assert!(matches!(statuses, [200, 409] | [422, 204]), "{statuses:?}");
+        assert_matches!(statuses, [200, 409] | [422, 204]);
     }
 
     /// Ten questions of a team may wait for an answer.

@@ -1,5 +1,6 @@
 //! Gateways that have moved their sources to an object store.
 
+use std::assert_matches;
 use std::sync::Arc;
 
 use actors::problems::{Entry, Inventory, VersionMark, VersionState};
@@ -142,7 +143,7 @@ fn the_bucket_stores_each_file_once_and_removes_only_what_deleted_versions_had()
     assert_eq!(sweep(2, 2, VersionState::Uploaded), 9, "just deleted");
     fetch("a", &old).unwrap();
     assert_eq!(sweep(2, 0, VersionState::Uploaded), 7);
-    assert!(matches!(fetch("b", &old), Err(TransferError::NotFound(_))));
+    assert_matches!(fetch("b", &old), Err(TransferError::NotFound(_)));
     fetch("c", &new).unwrap();
 
     let keys = s3.keys("site/packages");
@@ -151,10 +152,7 @@ fn the_bucket_stores_each_file_once_and_removes_only_what_deleted_versions_had()
     assert!(runtime.block_on(writer.store_in_bucket(&new)).is_err());
     assert_eq!(sweep(2, 0, VersionState::Uploaded), 7, "an old marker");
     s3.put(&keys[0], "damaged");
-    assert!(matches!(
-        fetch("d", &new),
-        Err(TransferError::Failed { .. })
-    ));
+    assert_matches!(fetch("d", &new), Err(TransferError::Failed { .. }));
     assert_eq!(sweep(2, 0, VersionState::Deleted), 0);
 }
 

@@ -12,7 +12,7 @@ use crate::common::tasks::panic_after_start;
 use crate::common::waiting::within;
 
 /// The timeout for seven judgehost crashes and restarts.
-const SEVEN_DEATHS: Duration = Duration::from_secs(240);
+const SEVEN_DEATHS: Duration = Duration::from_mins(4);
 
 #[test]
 fn poison_job_gets_a_judge_error_and_other_jobs_are_unaffected() {

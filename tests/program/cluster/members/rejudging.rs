@@ -1,5 +1,6 @@
 //! Rejudgings and decisions over several gateways, with kills and a lost stream.
 
+use std::assert_matches;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -144,7 +145,7 @@ fn gateways_agree_on_verdicts_after_races_pauses_and_a_stream_repair() {
                 both.map(|(url, action)| scope.spawn(move || jury.act(url, path, action).status));
             both.map(|it| it.join().unwrap())
         });
-        assert!(matches!(statuses, [200, 409] | [409, 200]), "{statuses:?}");
+        assert_matches!(statuses, [200, 409] | [409, 200]);
         generation += usize::from(statuses[0] == 200);
         let verdict = if generation == 1 { "AC" } else { "WA" };
         all_show(

@@ -151,7 +151,7 @@ fn tests_are_built_once_and_survive_an_interruption() {
         .arg(&problem.cache)
         .stderr(Stdio::piped());
     let judge = judge.spawn().unwrap();
-    within("two inputs are built", Duration::from_secs(120), || {
+    within("two inputs are built", Duration::from_mins(2), || {
         problem.built("in").0.len() == 2
     });
     kill_process(Pid::from_child(&judge), Signal::INT).unwrap();
@@ -299,7 +299,7 @@ fn a_build_uses_every_slot_and_gives_one_back_to_a_submission() {
     assert_eq!(accepted.status, 202, "{accepted:?}");
     let job = accepted.header("location").unwrap();
     let state = || get(url, job).json();
-    within("every slot is busy", Duration::from_secs(120), || {
+    within("every slot is busy", Duration::from_mins(2), || {
         let is_generating = state()["step"].as_str().unwrap().starts_with("generating");
         is_generating && get(url, "/api/v1/system").json()["pools"][0]["busy"] == 2
     });
@@ -309,7 +309,7 @@ fn a_build_uses_every_slot_and_gives_one_back_to_a_submission() {
     // Had the run waited for a generator to reach its limit, the job would have failed.
     assert_eq!(state()["status"], "running");
     post(url, &format!("{job}/cancel"), &json!({}), &[]);
-    within("a slot is free", Duration::from_secs(120), || {
+    within("a slot is free", Duration::from_mins(2), || {
         get(url, "/api/v1/system").json()["pools"][0]["busy"] != 2
     });
     assert_eq!(state()["status"], "cancelled");

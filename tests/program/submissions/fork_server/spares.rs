@@ -3,6 +3,7 @@
 
 mod hostile;
 
+use std::assert_matches;
 use std::time::Duration;
 
 use rustix::io::Errno;
@@ -43,7 +44,7 @@ fn with_one_slot(options: Options) -> Server {
     for thread in std::fs::read_dir(format!("/proc/{}/task", server.pid())).unwrap() {
         let id = thread.unwrap().file_name().into_string().unwrap();
         let moved = sched_setaffinity(Pid::from_raw(id.parse().unwrap()), &all);
-        assert!(matches!(moved, Ok(()) | Err(Errno::SRCH)), "{moved:?}");
+        assert_matches!(moved, Ok(()) | Err(Errno::SRCH));
     }
     server
 }

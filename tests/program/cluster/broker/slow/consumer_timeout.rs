@@ -30,7 +30,7 @@ fn a_job_that_outlasts_the_consumer_timeout_gets_one_verdict() {
     });
     let beside = fixture.submit(&Program::right("beside"));
     assert_eq!(verdict(&gateway, &beside.id, Duration::from_secs(60)), "AC");
-    assert_eq!(verdict(&gateway, &held.id, Duration::from_secs(300)), "AC");
+    assert_eq!(verdict(&gateway, &held.id, Duration::from_mins(5)), "AC");
     let timeouts = fixture.broker.log(1).matches("timed out waiting").count();
     assert!(timeouts > 0, "the broker took nothing back");
     let after = fixture.submit(&Program::right("after"));
