@@ -23,3 +23,4 @@ pub(crate) mod restarting;
 pub(crate) mod retention;
 pub(crate) mod serving;
 pub(crate) mod starting;
+pub(crate) mod tasks;

@@ -118,7 +118,7 @@ fn a_canary_that_starts_and_does_not_end_fails_in_time() {
         .with("canary.timeout=2s");
     let server = Server::start(options);
     until("the failure is logged", || {
-        server.log().contains("no verdict within canary.timeout")
+        server.log().contains("no verdict within 2s")
     });
     wait_for(&server, "gavel_canary_failing", |it| it == 1.0);
 }

@@ -13,6 +13,7 @@ use crate::cluster::fixture::member::Member;
 use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
 use crate::common::http::get;
 use crate::common::people::Caller;
+use crate::common::tasks::run_pass;
 use crate::common::waiting::within;
 
 const CONTEST_FILE: &str = "id: cup
@@ -41,14 +42,18 @@ fn only_the_leaders_retention_period_applies_even_to_a_returning_gateway() {
     let mut patient = fixture.gateway("g1");
     patient.logs("this gateway now leads", WAIT_TIMEOUT);
     let start = fixture.member("gateway", "g2");
-    let start = start.set("retention.every_seconds=1");
+    let start = start
+        .set("retention.every_seconds=1")
+        .set("debug.faults=true");
     let hasty = fixture.start(start.set("retention.keep_seconds=1"));
     hasty.ready();
     let _host = fixture.judgehost("j1");
     let taken = [fixture.submit(&Program::right("kept"))];
     fixture.all_agree(&[&patient, &hasty], &taken);
     let id = &taken[0].id;
-    std::thread::sleep(Duration::from_secs(4));
+    // The submission is older than the period of the other gateway.
+    std::thread::sleep(Duration::from_secs(1));
+    run_pass(hasty.url(), "janitor");
     assert_eq!([status(&patient, id), status(&hasty, id)], [200; 2]);
 
     assert!(patient.terminate(WAIT_TIMEOUT).success());

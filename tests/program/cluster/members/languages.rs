@@ -13,7 +13,7 @@ use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, verdict};
 use crate::common::environments::{env, module_folder};
 use crate::common::http::post;
 use crate::common::people::Caller;
-use crate::common::tasks::panic_after_start;
+use crate::common::tasks::{panic_after_start, run_pass};
 use crate::common::waiting::within;
 
 const PRINT: &str = "import answer; print(answer.VALUE)";
@@ -84,8 +84,7 @@ fn gateways_learn_languages_and_wait_for_a_judgehost_that_is_away() {
     other.ready();
 
     host.kill();
-    // Gateways store what they have learned twice a second.
-    std::thread::sleep(Duration::from_secs(3));
+    run_pass(first.url(), "language-records");
     first.kill();
     first.start_again();
     first.ready();

@@ -103,6 +103,7 @@ fn the_bucket_stores_each_file_once_and_removes_only_what_deleted_versions_had()
     let s3 = Seaweed::start();
     crate::common::tasks::panic_after_start("package-bucket");
     let gateway = gateway(&fixture, &s3, "g1");
+    crate::common::tasks::fail_and_recover(&gateway, "package-bucket");
     let bucket = PackageBucket::new(s3.tier());
     let client = |name| {
         let mut config = client_config(&fixture, name, &[&gateway]);

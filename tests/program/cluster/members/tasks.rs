@@ -1,4 +1,4 @@
-//! The background tasks of a cluster: their leadership and their restarts.
+//! The background tasks of a cluster: their leadership, their failures and their restarts.
 
 use serde_json::json;
 
@@ -8,7 +8,7 @@ use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
 use crate::common::http::{get, post};
 use crate::common::people::Caller;
 use crate::common::receiver::{OK, Receiver};
-use crate::common::tasks::panic_after_start;
+use crate::common::tasks::{fail_and_recover_all, panic_after_start};
 use crate::common::workspaces::{TerminalClient, make};
 
 #[test]
@@ -54,4 +54,17 @@ fn a_member_judges_builds_and_hosts_workspaces_after_its_tasks_panicked() {
     anyone.await_import(gateway.url(), &job, "status", "succeeded");
     gateway.logs("a workspace host connected", WAIT_TIMEOUT);
     TerminalClient::at(gateway.url(), &make(gateway.url(), &json!({}))).sees("$");
+}
+
+#[test]
+fn failure_and_recovery_of_each_task_of_a_member_are_reported() {
+    let fixture = Fixture::new();
+    let member = fixture.start(fixture.member("serve", "s1").set("debug.faults=true"));
+    member.ready();
+    member.logs("leads", WAIT_TIMEOUT);
+    let names = fail_and_recover_all(&member);
+    for expected in ["answering", "erased-programs", "known-gateways"] {
+        assert!(names.iter().any(|name| name == expected), "{names:?}");
+    }
+    fixture.all_agree(&[&member], &[fixture.submit(&Program::right("one"))]);
 }

@@ -7,7 +7,8 @@ use serde_json::json;
 use super::{Site, says};
 use crate::common::people::{Caller, admin, try_admin};
 use crate::common::server::{Options, Server};
-use crate::common::tasks::panic_after_start;
+use crate::common::tasks::{panic_after_start, run_pass};
+use crate::common::waiting::until;
 
 #[test]
 fn compaction_changes_no_response_wherever_it_is_killed() {
@@ -59,11 +60,7 @@ fn old_versions_are_deleted_unless_a_submission_was_judged_with_them() {
     let options = Options::default()
         .with("languages.only=bash")
         .with("http.quotas=false");
-    let server = Server::start(
-        options
-            .with("store.maintenance_interval=1s")
-            .with("store.keep_versions=1s"),
-    );
+    let server = Server::start(options.with("store.keep_versions=1ms"));
     let url = server.url();
     let who = Caller::default();
     for number in 0..13 {
@@ -75,18 +72,10 @@ fn old_versions_are_deleted_unless_a_submission_was_judged_with_them() {
         }
     }
     let expected = Vec::from_iter((3..13).rev().chain([1]).map(|it| json!(format!("v{it}"))));
-    let deadline = Instant::now() + Duration::from_secs(60);
-    loop {
+    until("only the used and the newest versions are left", || {
+        run_pass(url, "maintenance");
         let listed = who.get(url, "problems/sum/versions").json();
-        let names = listed["versions"]
-            .as_array()
-            .unwrap()
-            .iter()
-            .map(|it| &it["name"]);
-        if names.eq(&expected) {
-            break;
-        }
-        assert!(Instant::now() < deadline, "{listed}");
-        std::thread::sleep(Duration::from_millis(100));
-    }
+        let versions = listed["versions"].as_array().unwrap();
+        versions.iter().map(|it| &it["name"]).eq(&expected)
+    });
 }

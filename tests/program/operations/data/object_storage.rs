@@ -14,7 +14,7 @@ use crate::common::people::{Caller, gavel, try_admin};
 use crate::common::rejudging::{Jury, RIGHT, expect, text};
 use crate::common::seaweed::{SECRET_KEY, Seaweed, local_artifacts};
 use crate::common::server::{Options, Server};
-use crate::common::tasks::panic_after_start;
+use crate::common::tasks::{fail_and_recover, panic_after_start};
 use crate::common::waiting::within;
 
 const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
@@ -162,6 +162,7 @@ fn a_waiting_source_stays_on_disk_and_expired_outputs_leave_the_bucket() {
     panic_after_start("object-store");
     let s3 = Seaweed::start();
     let mut first = Server::start(options(&s3).with("object_store.keep_local=1d"));
+    fail_and_recover(&first, "object-store");
     let jury = Jury::new(Caller::default(), first.url());
     jury.judged(first.url(), "otters", &large_source(0));
     let (run, _) = run(first.url());
