@@ -468,7 +468,7 @@ fn a_second_process_is_refused() {
     let (dir, store) = temporary();
     let tree = Supervision::new(Faults::off(), |_| {});
     let second = Store::open(StoreConfig::new(dir.path()), &tree, clock());
-    assert_matches!(second, Err(StoreError::InUse { .. }));
+    assert!(matches!(second, Err(StoreError::InUse { .. })));
     store.close();
     open(dir.path()).close();
 }

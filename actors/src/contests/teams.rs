@@ -69,7 +69,7 @@ impl IdleTeams {
         self.0.clear();
         let mut newer_teams = 0;
         for (since, contest) in idle {
-            if now.since(*since) >= IDLE_TIMEOUT || newer_teams >= MAX_IDLE_TEAMS {
+            if now.since(since) >= IDLE_TIMEOUT || newer_teams >= MAX_IDLE_TEAMS {
                 due.push(contest);
             } else {
                 newer_teams += contest.teams.len();

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use contests::scoreboards::Outcome;
 use judging::amendments::OPEN_REJUDGING_KEY_PREFIX;
-use judging::ids::{SubmissionId, TenantId, Timestamp, UserId};
+use judging::ids::{SubmissionId, TenantId, UserId};
 use judging::records::{Aggregate, REJUDGING, REVISION};
 use store::event_log::LogError;
 use store::retention::policy::Policy;

@@ -1,6 +1,5 @@
 //! Removes what retention does not reach: obsolete records, kept commits and repetitions.
 
-use judging::ids::Timestamp;
 use judging::records::{KindProperty, RecordSet};
 use store::event_log::LogError;
 use store::{Expiry, KEEP_REPETITIONS, Removal, StoreError};

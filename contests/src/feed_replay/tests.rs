@@ -1,6 +1,5 @@
 //! Feeds with the peculiarities of DOMjudge, PC², Kattis and the CDS.
 
-use std::assert_matches;
 use std::io::Write;
 
 use serde_json::{Value, json};
@@ -124,7 +123,10 @@ fn malformed_line_is_an_error_unless_it_is_last_or_irrelevant() {
         score(&OLD.as_bytes()[..end], "").unwrap();
     }
     let damaged = format!("{{\"type\":\"teams\",\"id\n{OLD}");
-    assert_matches!(score(&damaged, ""), Err(FeedError::Line { line: 1, .. }));
+    assert!(matches!(
+        score(&damaged, ""),
+        Err(FeedError::Line { line: 1, .. })
+    ));
     let skipped = Feed::read(damaged.as_bytes(), true)
         .unwrap()
         .standings(None);
@@ -136,7 +138,7 @@ fn malformed_line_is_an_error_unless_it_is_last_or_irrelevant() {
         );
     }
     for other in ["", "<html>", &"[".repeat(100_000)] {
-        assert_matches!(score(other, ""), Err(FeedError::NoContest));
+        assert!(matches!(score(other, ""), Err(FeedError::NoContest)));
     }
 }
 

@@ -3,7 +3,6 @@
 
 use std::sync::Arc;
 
-use anyhow::Context;
 use gavel_config::model::Config;
 use sandboxes::languages::Catalogue;
 use supervision::clock::Clock;

@@ -16,7 +16,7 @@ use cluster::gateway::{
 };
 use cluster::judgehost::DiskWatch;
 use cluster::operating::{SelfCheck, erasures};
-use cluster::outbound::Outbound;
+use cluster::outbound::OutboundSender;
 use cluster::stream_log::{
     self, PaddingJob, PeerHistoryAccess, RevocationReplayRequest, RevocationReplayer,
 };
@@ -452,7 +452,7 @@ impl System {
         )
     }
 
-    fn start_outbound_tasks(&self, outbound: &Outbound) -> std::io::Result<()> {
+    fn start_outbound_tasks(&self, outbound: &OutboundSender) -> std::io::Result<()> {
         let tasks = &self.tasks.cluster;
         let service = Arc::clone(self.service());
         let state = (tasks.runner("answering"), outbound.clone(), service);

@@ -175,7 +175,6 @@ impl CheckpointFile {
 
 #[cfg(test)]
 mod tests {
-    use std::assert_matches;
 
     use super::*;
 
@@ -215,7 +214,7 @@ mod tests {
         };
         assert_eq!(decode::<Checkpoint>(&second).unwrap(), doubting);
         let refused = decode::<Earlier<2>>(&encode(&checkpoint).unwrap());
-        assert_matches!(refused, Err(CodecError::Version(3)));
+        assert!(matches!(refused, Err(CodecError::Version(3))));
     }
 
     #[test]

@@ -83,7 +83,7 @@ async fn an_older_copy_of_the_database_is_refused() {
     store.close();
     fs::remove_dir_all(data.join("store")).unwrap();
     copy(&older, &data.join("store"));
-    assert_matches!(try_open(&data), Err(StoreError::Damaged { .. }));
+    assert!(matches!(try_open(&data), Err(StoreError::Damaged { .. })));
     let report = StoppedStore::lock(&data).unwrap().check(&()).unwrap();
     assert!(report.lost.records, "{report:?}");
 }
@@ -94,7 +94,7 @@ async fn files_without_a_database_are_refused_and_a_replica_starts_empty() {
     let data = fixture.stopped();
     fs::write(data.join("store/db"), "").unwrap();
     fs::remove_file(data.join("store.checkpoint")).unwrap();
-    assert_matches!(try_open(&data), Err(StoreError::Damaged { .. }));
+    assert!(matches!(try_open(&data), Err(StoreError::Damaged { .. })));
     let config = StoreConfig {
         is_replica: true,
         ..StoreConfig::new(&data)
@@ -130,7 +130,7 @@ async fn damaged_page_found_at_run_time_escalates_and_fails_the_next_open() {
     );
     assert!(escalated.load(Ordering::SeqCst));
     store.close();
-    assert_matches!(try_open(&data), Err(StoreError::Damaged { .. }));
+    assert!(matches!(try_open(&data), Err(StoreError::Damaged { .. })));
 }
 
 /// Restores an export, and changes the store whenever the export passes on a file.

@@ -15,7 +15,6 @@ use std::collections::BTreeSet;
 use std::io::{self, Write};
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::Duration;
 
 use judging::ids::Timestamp;
 use judging::times::format_time;

@@ -31,7 +31,7 @@ fn erasure_that_cannot_delete_programs_is_reported_and_finishes_later() {
     let url = server.url();
     let ada = Caller::default().with("x-gavel-user", "ada");
     ada.follow(url, &ada.submit(url, &json!({})));
-    let erase = || Caller::default().send(url, "DELETE /api/v1/users/ada", &Value::Null);
+    let erase = || Caller::default().send(url, "POST /api/v1/users/ada/erase", &Value::Null);
 
     // The server cannot write the file that has this name.
     let obstacle = server.data().join("erasure-round.partial");

@@ -57,14 +57,15 @@ impl Job for MaintenanceJob {
 
     async fn pass(&mut self) -> Result<Next, PassError> {
         let directory = &self.directory;
-        let orphans = directory.orphans(&|host| (self.may_live)(host));
+        let orphans = directory.orphans(&*self.may_live);
         let ended = join_all(orphans.into_iter().map(|it| directory.give_up(it))).await;
         let stored = directory.store_changed_workspaces().await;
         if self.swept_at.elapsed() > SWEEP_INTERVAL {
             directory.sweep(self.keep).await?;
             self.swept_at = Instant::now();
         }
-        stored.and(ended.into_iter().collect())?;
+        stored?;
+        ended.into_iter().collect::<Result<(), _>>()?;
         Ok(Next::Interval)
     }
 
@@ -153,7 +154,7 @@ impl WorkspaceDirectory {
         self.learn(stored, false);
     }
 
-    fn orphans(&self, may_live: impl Fn(&str) -> bool) -> Vec<(Workspace, &'static str)> {
+    fn orphans(&self, may_live: &dyn Fn(&str) -> bool) -> Vec<(Workspace, &'static str)> {
         let living = Vec::from_iter(
             self.entries
                 .lock()

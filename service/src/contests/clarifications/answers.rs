@@ -2,7 +2,7 @@
 //!
 //! **Invariant**: a later answer takes no earlier one away from anybody.
 
-use judging::ids::{ContestId, TeamId, Timestamp};
+use judging::ids::{ContestId, TeamId};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 

@@ -1,6 +1,5 @@
 //! The snapshots that limit a start's replay: against sled's own, and after crashes and damage.
 
-use std::assert_matches;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -204,7 +203,7 @@ fn a_damaged_log_or_a_stop_leaves_the_old_snapshot() {
     assert!(snapshots(&path) == before);
     let killed = site.killed();
     let opened = Database::open(&killed.path().join("store"), 1 << 20);
-    assert_matches!(opened, Err(StoreError::Damaged { .. }));
+    assert!(matches!(opened, Err(StoreError::Damaged { .. })));
 }
 
 #[tokio::test]

@@ -153,7 +153,7 @@ async fn a_wrong_snapshot_whose_omitted_segment_is_gone_is_reported_as_damage() 
         checkpoint.doubts_snapshot = true;
     });
     let before = listing(&path);
-    assert_matches!(try_open(&data), Err(StoreError::Damaged { .. }));
+    assert!(matches!(try_open(&data), Err(StoreError::Damaged { .. })));
     assert!(listing(&path) == before, "the files are unchanged");
     let report = StoppedStore::lock(&data).unwrap().check(&()).unwrap();
     assert_ne!(report.lost, Losses::default());

@@ -1,6 +1,6 @@
 //! What keeps a data directory small: compaction, and the deletion of unused versions.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use serde_json::json;
 
