@@ -1,9 +1,5 @@
-//! Chooses the cryptography of all TLS connections, which is `ring`.
-
-#![expect(
-    deprecated,
-    reason = "the provider with post-quantum algorithms is a C library that takes minutes to build"
-)]
+//! Chooses the cryptography of all TLS connections. It is AWS-LC, and prefers a post-quantum key
+//! exchange.
 
 use std::sync::Arc;
 
@@ -16,7 +12,7 @@ use rustls::{ClientConfig, ConfigBuilder, RootCertStore, ServerConfig};
 /// Sets the provider of this process. HTTP clients need one before they are built.
 pub fn install_provider() {
     // This only fails if a provider is already installed.
-    let _ = rustls::crypto::ring::default_provider().install_default();
+    let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
 }
 
 /// The settings of a client that trusts `roots`.
@@ -41,7 +37,7 @@ pub fn client_with_verifier(verifier: Arc<dyn ServerCertVerifier>) -> ClientConf
 /// The algorithms with which a verifier checks the signature of a handshake.
 #[must_use]
 pub fn signature_algorithms() -> WebPkiSupportedAlgorithms {
-    rustls::crypto::ring::default_provider().signature_verification_algorithms
+    rustls::crypto::aws_lc_rs::default_provider().signature_verification_algorithms
 }
 
 /// The settings of a server, which still lack its certificate.

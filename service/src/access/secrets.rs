@@ -2,8 +2,7 @@
 
 use std::fmt;
 
-use ring::digest::{SHA256, digest};
-use ring::rand::{SecureRandom, SystemRandom};
+use aws_lc_rs::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -51,7 +50,7 @@ pub(crate) fn random(letters: usize) -> String {
 /// Returns cryptographically secure random bytes.
 pub fn random_bytes<const N: usize>() -> [u8; N] {
     let mut bytes = [0; N];
-    let filled = SystemRandom::new().fill(&mut bytes);
+    let filled = getrandom::fill(&mut bytes);
     filled.expect("getrandom(2) waits instead of failing");
     bytes
 }

@@ -5,11 +5,11 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use actors::checksummed;
+use aws_lc_rs::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, Nonce, UnboundKey};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use judging::bytes::from_base64;
 use parking_lot::Mutex;
-use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, Nonce, UnboundKey};
 
 use crate::Refusal;
 use crate::access::{Secret, random_bytes};

@@ -3,12 +3,12 @@
 
 use std::time::Duration;
 
+use aws_lc_rs::hmac;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use judging::audiences::Audience;
 use judging::ids::{JudgementId, SubmissionId};
 use judging::webhooks::{PayloadFormat, Stage, Webhook};
-use ring::hmac;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use store::{SubmissionState, SubmissionView as Stored};

@@ -1,6 +1,6 @@
 //! An identity provider on loopback, whose keys are numbered.
 
-use ring::signature::{Ed25519KeyPair, KeyPair};
+use aws_lc_rs::signature::{Ed25519KeyPair, KeyPair};
 use serde_json::{Value, json};
 
 use super::Site;

@@ -2,13 +2,13 @@
 
 use std::path::Path;
 
-use base64::Engine;
-use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use ring::rand::SystemRandom;
-use ring::signature::{
+use aws_lc_rs::rand::SystemRandom;
+use aws_lc_rs::signature::{
     ECDSA_P256_SHA256_FIXED_SIGNING as P256, ECDSA_P384_SHA384_FIXED_SIGNING as P384, EcdsaKeyPair,
     Ed25519KeyPair, KeyPair,
 };
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use serde_json::{Value, json};
 
 use super::issuer::{entry, response, site_with};
@@ -26,8 +26,8 @@ pub(super) fn text(bytes: impl AsRef<[u8]>) -> String {
 }
 
 fn hmac(secret: &[u8]) -> Signer {
-    let key = ring::hmac::Key::new(ring::hmac::HMAC_SHA256, secret);
-    Box::new(move |signed| ring::hmac::sign(&key, signed).as_ref().to_vec())
+    let key = aws_lc_rs::hmac::Key::new(aws_lc_rs::hmac::HMAC_SHA256, secret);
+    Box::new(move |signed| aws_lc_rs::hmac::sign(&key, signed).as_ref().to_vec())
 }
 
 /// Writes an issuer with a key of each kind: one in a file of its own, two in a set, one in the
@@ -38,7 +38,7 @@ pub(super) fn issuer(dir: &Path) -> [(&'static str, Signer); 4] {
     openssl(dir, "genrsa -out rsa.pem 2048");
     let der = openssl(dir, "rsa -in rsa.pem -RSAPublicKey_out -outform DER");
     let made = EcdsaKeyPair::generate_pkcs8(&P256, &random).unwrap();
-    let curve = EcdsaKeyPair::from_pkcs8(&P256, made.as_ref(), &random).unwrap();
+    let curve = EcdsaKeyPair::from_pkcs8(&P256, made.as_ref()).unwrap();
     let (x, y) = curve.public_key().as_ref()[1..].split_at(32);
     let edwards = Ed25519KeyPair::from_seed_unchecked(&[7; 32]).unwrap();
     let set = json!({"keys": [
@@ -178,7 +178,7 @@ fn a_key_verifies_only_the_algorithms_that_it_is_for() {
     openssl(dir.path(), "genrsa -out rsa.pem 2048");
     let der = openssl(dir.path(), "rsa -in rsa.pem -RSAPublicKey_out -outform DER");
     let made = EcdsaKeyPair::generate_pkcs8(&P384, &random).unwrap();
-    let curve = EcdsaKeyPair::from_pkcs8(&P384, made.as_ref(), &random).unwrap();
+    let curve = EcdsaKeyPair::from_pkcs8(&P384, made.as_ref()).unwrap();
     let (x, y) = curve.public_key().as_ref()[1..].split_at(48);
     let edwards = Ed25519KeyPair::from_seed_unchecked(&[7; 32]).unwrap();
     let set = json!({"keys": [

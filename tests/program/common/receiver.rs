@@ -6,9 +6,9 @@ use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use aws_lc_rs::hmac;
 use judging::bytes::from_base64;
 use parking_lot::Mutex;
-use ring::hmac;
 use rustix::net::{AddressFamily, SocketFlags, SocketType};
 use serde_json::Value;
 

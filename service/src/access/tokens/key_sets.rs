@@ -1,12 +1,12 @@
 //! The keys of an issuer (RFC 7517, 7518, 8037), each with the algorithms that it may verify.
 
-use base64::Engine;
-use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use ring::hmac;
-use ring::signature::{
+use aws_lc_rs::hmac;
+use aws_lc_rs::signature::{
     self, ECDSA_P256_SHA256_FIXED, ECDSA_P384_SHA384_FIXED, ED25519, RsaParameters,
     RsaPublicKeyComponents, UnparsedPublicKey,
 };
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use serde_json::Value;
 
 /// The maximum number of keys in a fetched set. A token without `kid` is tried with each.
