@@ -62,6 +62,8 @@ fn build(manifest: &Path, target: &str, target_directory: &Path) {
         "--release",
         "--locked",
         "--offline",
+        "--features",
+        "executable",
         "--bin",
         "gavel-runner",
         "--target",

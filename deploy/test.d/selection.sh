@@ -3,7 +3,7 @@
 
 MODULES=deploy/test.d/modules.txt
 # For a single package, cargo would select other features and compile most dependencies again.
-CARGO_TEST_FLAGS=(--workspace "${CARGO_FLAGS[@]}")
+CARGO_TEST_FLAGS=(--workspace "${CARGO_FLAGS[@]}" --features gavel/benches)
 
 # Builds gavel and all tests, once in a run. Writes "BINARY<tab>CRATE DIRECTORY<tab>EXECUTABLE" to
 # $logs/binaries, and "STAGE BINARY TEST PATTERN" to $logs/tests.

@@ -297,10 +297,12 @@ fn the_tests_reuse_every_library_of_the_first_start() {
             .unwrap();
         assert!(output.status.success(), "{output:?}");
         let text = String::from_utf8(output.stdout).unwrap();
-        BTreeSet::from_iter(text.lines().map(|line| line.replace(" (*)", "")))
+        // The program itself has `gavel bench` only for the tests.
+        let libraries = text.lines().filter(|line| !line.starts_with("gavel v"));
+        BTreeSet::from_iter(libraries.map(|line| line.replace(" (*)", "")))
     };
     let server = libraries("--package gavel --edges no-dev");
-    let tests = libraries("--workspace");
+    let tests = libraries("--workspace --features gavel/benches");
     let differing = Vec::from_iter(server.difference(&tests).cloned());
     super::report(
         "add the features that tests need to `development`",

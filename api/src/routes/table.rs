@@ -1,13 +1,19 @@
 //! Collects routes, and gives each the middleware that its method and path call for.
 
+use std::rc::Rc;
+
 use actix_web::body::BoxBody;
-use actix_web::dev::ServiceRequest;
+use actix_web::dev::{Payload, ServiceRequest, ServiceResponse, fn_service};
 use actix_web::http::Method;
 use actix_web::middleware::{Next, from_fn};
-use actix_web::{FromRequest, Handler, Responder, Route, web};
+use actix_web::{FromRequest, Handler, HttpRequest, HttpResponse, Responder, Route, web};
+use futures_util::future::LocalBoxFuture;
 use gavel_service::requests::Resource;
 
 use crate::middleware::{entity_tags, writes};
+
+/// A handler with its extractors. actix would compile its layers of services again for each one.
+type BoxedHandler = Rc<dyn Fn(HttpRequest, Payload) -> LocalBoxFuture<'static, HttpResponse>>;
 
 /// Routes grouped by path, in matching order. Each has its line: the method and the path.
 #[derive(Default)]
@@ -50,14 +56,37 @@ impl Routes {
         Args: FromRequest + 'static,
         F::Output: Responder + 'static,
     {
+        let boxed: BoxedHandler = Rc::new(move |request, mut payload| {
+            let handler = handler.clone();
+            Box::pin(async move {
+                let arguments = match Args::from_request(&request, &mut payload).await {
+                    Ok(arguments) => arguments,
+                    Err(error) => return HttpResponse::from_error(error),
+                };
+                let output = handler.call(arguments).await;
+                output.respond_to(&request).map_into_boxed_body()
+            })
+        });
+        self.add_boxed(line, &boxed);
+    }
+
+    fn add_boxed(&mut self, line: &'static str, handler: &BoxedHandler) {
         let (method, path) = line.split_once(' ').expect("each line has both");
         let method: Method = method.parse().expect("each line names a method");
         let head = (method == Method::GET && path != "/ws").then_some(Method::HEAD);
         let routes = [method].into_iter().chain(head);
-        let routes = routes.map(|method| (line, web::method(method).to(handler.clone())));
+        let routes = routes.map(|method| (line, route(method, Rc::clone(handler))));
         match self.0.iter_mut().find(|(known, _)| *known == path) {
             Some((_, known)) => known.extend(routes),
             None => self.0.push((path, routes.collect())),
         }
     }
+}
+
+fn route(method: Method, handler: BoxedHandler) -> Route {
+    web::method(method).service(fn_service(move |request: ServiceRequest| {
+        let (request, payload) = request.into_parts();
+        let response = handler(request.clone(), payload);
+        async move { Ok::<_, actix_web::Error>(ServiceResponse::new(request, response.await)) }
+    }))
 }
