@@ -62,7 +62,7 @@ impl Event {
 }
 
 /// An event with its position in the log.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Deserialize)]
 pub struct Sequenced {
     /// The sequence number. It is strictly increasing, but may have gaps.
     pub seq: u64,

@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 
 use crate::evidence::{Evidence, Exit, Stop};
 use crate::verdicts::Verdict;
@@ -32,7 +32,7 @@ pub struct RunVerdict {
 }
 
 /// The cause of a run's verdict.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Cause {
     /// The kernel killed a process at the memory limit.

@@ -22,6 +22,21 @@ test("the jury sees submissions come, where outputs differ, and transcripts", as
   await expect(page.locator("tbody tr")).toHaveText([/Herons/]);
 });
 
+test("the system page shows a background task while it keeps failing", async ({ page, server, request }) => {
+  server.settings.push("debug.faults=true");
+  await server.start();
+  const pass = (fails: boolean) =>
+    request.post(`${server.url}/api/v1/system/faults`, { data: { task: "erasures", fails } });
+  for (let count = 0; count < 5; count++) await pass(true);
+  await page.goto(`${server.url}/system`);
+  const concern = page.getByText("Background task erasures");
+  await expect(concern).toBeVisible();
+  await expect(named(page, "Needs attention")).toContainText(/failed \d+ times; injected failure/);
+  await look(page, "failing-task");
+  await pass(false);
+  await expect(concern).toBeHidden();
+});
+
 test("an administrator watches the system, and makes a tenant and a key", async ({ page, server, request }) => {
   page.on("dialog", (dialog) => dialog.accept());
   server.write("contests/broken.yaml", "start_time: soon");

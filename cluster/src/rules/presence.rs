@@ -54,8 +54,7 @@ impl Role {
 }
 
 /// One process as the system page shows it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "camelCase")]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Member<'a, T> {
     /// Its name, unique within its role.
     pub name: &'a str,

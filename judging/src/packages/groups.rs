@@ -1,7 +1,6 @@
 //! The tree of test groups, and how each group combines the results of its items.
 
 use bincode::{Decode, Encode};
-use serde::Serialize;
 
 /// A group of testcases and groups: a directory below `data/`.
 #[derive(Clone, Debug, PartialEq, Encode, Decode)]
@@ -75,8 +74,7 @@ pub struct StaticValidation {
 }
 
 /// What happens after the first item of a group that is not accepted (legacy `on_reject`).
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Encode, Decode)]
-#[serde(rename_all = "camelCase")]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub enum OnReject {
     /// The rest of the group is skipped.
     #[default]

@@ -191,8 +191,7 @@ impl ProblemPackage {
 }
 
 /// A package feature that Gavel does not support.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "camelCase")]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum UnsupportedFeature {
     /// A group asks for an output validator by a name that does not exist.
     NamedValidator,
@@ -242,8 +241,7 @@ impl Format {
 
 /// The problem type. If all fields are false, it is a pass-fail problem whose submissions read
 /// input and write output.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Encode, Decode)]
-#[serde(rename_all = "camelCase")]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct ProblemKind {
     /// Accepted submissions get a score; otherwise pass-fail.
     pub scoring: bool,

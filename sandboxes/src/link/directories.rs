@@ -283,7 +283,8 @@ mod tests {
         sweep(parent.path(), PREFIX);
         assert!(!dead.exists());
         assert!(locked.exists() && alive.exists() && other.exists());
-        drop(held);
+        // Closing is not enough while a child of another test still has a copy of the descriptor.
+        held.unlock().unwrap();
         sweep(parent.path(), PREFIX);
         assert!(!locked.exists());
     }

@@ -66,7 +66,7 @@ struct Clarification {
 }
 
 /// A team's question.
-#[derive(Debug, Default, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct QuestionBody {
     /// At most 4,000 characters.
@@ -80,7 +80,7 @@ pub struct QuestionBody {
 }
 
 /// A message from the jury.
-#[derive(Debug, Default, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct AnnouncementBody {
     /// At most 4,000 characters.
