@@ -159,6 +159,11 @@ fn differing_clocks_directories_and_settings_are_named_until_they_are_corrected(
             "retention.keep_days differs between the gateways",
         );
     }
+    within(
+        "both have announced that they are ready",
+        WAIT_TIMEOUT,
+        || !warnings(&first).to_string().contains("behind the others"),
+    );
     let status = gavel(&format!("cluster status --url {}", first.url())).output();
     let status = String::from_utf8(status.unwrap().stdout).unwrap();
     assert_eq!(status.matches("warning: ").count(), 3, "{status}");
