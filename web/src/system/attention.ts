@@ -52,7 +52,9 @@ export function ofSystem(status: SystemStatus): Concern[] {
     ),
     ...tasks
       .filter((task) => task.failing)
-      .map((task) => bad(`Background task ${task.name}`, `failed ${count(task.failures, "time")}; ${task.error ?? ""}`)),
+      .map((task) =>
+        bad(`Background task ${task.name}`, `failed ${count(task.failures, "time")}; ${task.error ?? ""}`),
+      ),
     ...actors
       .filter((one) => !isHealthy(one))
       .map((one): Concern => ({
