@@ -22,11 +22,10 @@ test("the jury sees submissions come, where outputs differ, and transcripts", as
   await expect(page.locator("tbody tr")).toHaveText([/Herons/]);
 });
 
-test("the system page shows a background task while it keeps failing", async ({ page, server, request }) => {
+test("the system page shows a background task while it keeps failing", async ({ page, server }) => {
   server.settings.push("debug.faults=true");
   await server.start();
-  const pass = (fails: boolean) =>
-    request.post(`${server.url}/api/v1/system/faults`, { data: { task: "erasures", fails } });
+  const pass = (fails: boolean) => server.ask("/api/v1/system/faults", { task: "erasures", fails });
   for (let count = 0; count < 5; count++) await pass(true);
   await page.goto(`${server.url}/system`);
   const concern = page.getByText("Background task erasures");
