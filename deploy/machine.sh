@@ -12,7 +12,7 @@ BASE_PACKAGES=(cc=gcc /usr/include/stdlib.h=libc6-dev '/usr/bin/g++=g++' /usr/bi
 CARGO_FLAGS=(--locked --no-default-features --features gavel/development)
 # Incremental compilation slows the first build, and takes gigabytes.
 export CARGO_INCREMENTAL=${CARGO_INCREMENTAL:-0}
-# rustc needs a tenth less time with huge pages. Some kernels give them only to an allocator that asks.
+# rustc is faster with huge pages. Some kernels give them only to an allocator that asks.
 if [ "$(uname -m)" = x86_64 ] && grep -qsF '[madvise]' /sys/kernel/mm/transparent_hugepage/enabled; then
   export MALLOC_CONF=${MALLOC_CONF:-thp:always,metadata_thp:always}
 fi
