@@ -86,8 +86,11 @@ fn deleting_ends_the_refusals_of_a_full_disk() {
     assert!(!data.join("store.compacting").exists());
     assert_eq!(attempts(&server), BATCHES * BATCH_SIZE);
 
-    // Otherwise the redo entries would take their space only when the store is opened again.
+    // The redo entries must take their space before the compaction. The store's timer may have
+    // tried to move them while the disk was full, and then only the next start does.
     fs::remove_file(disk.filler()).unwrap();
+    assert!(server.terminate().success());
+    server.start_again();
     assert!(server.terminate().success());
     disk.fill(BELOW_RESERVE_BYTES);
     admin(&data, "compact");
